@@ -45,16 +45,16 @@ func (l *loader) readAddresses(block *syntax.Node, to *[]Address, d *draft) {
 // otherFamily reports a virtual address that does not fit the instance. If a peer or a source has decided the family, the
 // mistake is more likely there.
 func (l *loader) otherFamily(d *draft, w syntax.Word, a netip.Addr) {
-	first, remedy := "the instance's first address", "put it into virtual_ipaddress_excluded, or into an instance of its own"
+	first, remedy := "the instance's first address", "move the address to virtual_ipaddress_excluded, or to an instance of its own"
 	if len(d.Addresses) == 0 {
 		role := "source"
 		if slices.Contains(d.UnicastPeers, d.family) {
 			role = "peer"
 		}
 		first = fmt.Sprintf("the %s %s", role, d.family)
-		remedy = fmt.Sprintf("write a %s of the same family as the virtual addresses, or put these into virtual_ipaddress_excluded", role)
+		remedy = fmt.Sprintf("use a %s address of the same family as the VIPs, or move the VIPs to virtual_ipaddress_excluded", role)
 	}
-	l.Fail(w, remedy, "%s is not of the same family as %s: keepalived drops it", a, first)
+	l.Fail(w, remedy, "%s is not of the same address family as %s: keepalived drops it", a, first)
 }
 
 // readAddress reads one entry.
@@ -65,12 +65,13 @@ func (l *loader) readAddress(n *syntax.Node) (Address, bool) {
 		return a, false
 	}
 	if prefix.Addr() == netip.IPv4Unspecified() {
-		l.Advise(n.Words[0], "remove it on all nodes, and announce the interface's own address from a notify_master script, with arping -U",
-			"solovip ignores 0.0.0.0, and sends no gratuitous ARP for it; keepalived keeps it, and announces it on the interface")
+		l.Advise(n.Words[0],
+			"remove 0.0.0.0 on all nodes; to announce the interface's own address, run arping -U in a notify_master script",
+			"solovip ignores 0.0.0.0 as a VIP and sends no gratuitous ARP for it, whereas keepalived announces it on the interface")
 		return a, false
 	}
 	if addr := prefix.Addr(); addr.IsUnspecified() || addr.Is6() && addr.IsMulticast() {
-		l.Fail(n.Words[0], "write a unicast host address", "%s cannot be assigned to an interface: keepalived drops it", addr)
+		l.Fail(n.Words[0], "use a unicast host address", "%s cannot be assigned to an interface: keepalived drops it", addr)
 		return a, false
 	}
 	a.Prefix = prefix
@@ -78,7 +79,7 @@ func (l *loader) readAddress(n *syntax.Node) (Address, bool) {
 		name := rest[0]
 		takes := slices.Contains(addressOptions, name.Text) && !slices.Contains(addressFlags, name.Text)
 		if takes && len(rest) == 1 {
-			l.Fail(name, "write its value after it", "%s without a value: keepalived drops the address %s", name.Text, prefix.Addr())
+			l.Fail(name, "add the missing value", "%s has no value: keepalived drops the address %s", name.Text, prefix.Addr())
 			return a, false
 		}
 		if mask := len(rest) > 1 && strings.HasSuffix(name.Text, "mask"); takes || mask {
@@ -97,8 +98,9 @@ func (l *loader) readAddress(n *syntax.Node) (Address, bool) {
 		}
 	}
 	if a.Interface == loopback && prefix.Addr().Is4() && !prefix.Addr().IsLoopback() && !prefix.IsSingleIP() {
-		l.Advise(n.Words[0], "write "+prefix.Addr().String()+"/32", "on lo, the whole network %v becomes local: while this host has "+
-			"the address, it cannot reach any other host in that network", prefix.Masked())
+		l.Advise(n.Words[0], "use "+prefix.Addr().String()+"/32",
+			"an address on lo makes the whole network %v local: while this host holds the address, "+
+				"it cannot reach any other host in that network", prefix.Masked())
 	}
 	return a, true
 }
@@ -113,7 +115,7 @@ func (l *loader) readPrefix(w syntax.Word) (netip.Prefix, bool) {
 	// $VIP, VIP_ADDRESS or <address>/24 stand for an address that somebody has forgotten to put in.
 	placeholder := has || strings.ContainsAny(text, "$<{[") || text != "" && text == strings.ToUpper(text)
 	if err != nil && !strings.ContainsAny(text, ".:") && !placeholder {
-		l.Warn(w, "remove it, or write an address", "%s is not an address: it is ignored", quote(w.Text))
+		l.Warn(w, "remove it, or replace it with an IP address", "%s is not an address: it is ignored", quote(w.Text))
 		return netip.Prefix{}, false
 	}
 	if i := slices.IndexFunc(l.Report.Findings, func(f Finding) bool { return f.Pos == w.Pos && f.Unexpanded }); err != nil && i >= 0 {
@@ -122,9 +124,9 @@ func (l *loader) readPrefix(w syntax.Word) (netip.Prefix, bool) {
 		return netip.Prefix{}, false
 	}
 	if err != nil || addr.Zone() != "" {
-		remedy := "write ADDRESS/PREFIX, for instance 10.0.0.3/24"
+		remedy := "use the form ADDRESS/PREFIX, for example 10.0.0.3/24"
 		if alone, ends := strings.CutSuffix(w.Text, ";"); ends {
-			remedy = "write " + alone
+			remedy = "remove the semicolon: " + alone
 		} else if strings.ContainsAny(w.Text, ",;") {
 			remedy = "put each address on a line of its own, without commas"
 		}
@@ -137,15 +139,16 @@ func (l *loader) readPrefix(w syntax.Word) (netip.Prefix, bool) {
 	}
 	length, more, _ := strings.Cut(strings.TrimRight(length, ",;"), ",")
 	if more != "" {
-		l.Fail(w, "put each address on a line of its own, without commas", "%s has more than one address: keepalived drops everything after the comma", quote(w.Text))
+		l.Fail(w, "put each address on a line of its own, without commas",
+			"%s contains more than one address: keepalived drops everything after the comma", quote(w.Text))
 		return netip.Prefix{}, false
 	}
 	if bits, err := strconv.Atoi(length); err == nil && bits >= 0 && bits <= addr.BitLen() {
 		return netip.PrefixFrom(addr, bits), true
 	}
-	remedy := "write a prefix length up to " + strconv.Itoa(addr.BitLen())
+	remedy := "use a prefix length of at most " + strconv.Itoa(addr.BitLen())
 	if mask, err := netip.ParseAddr(length); err == nil && mask.Is4() && addr.Is4() {
-		remedy = "write the prefix length: " + text + "/" + strconv.Itoa(maskBits(mask))
+		remedy = "use a prefix length instead: " + text + "/" + strconv.Itoa(maskBits(mask))
 	}
 	l.Warn(w, remedy, "bad prefix length in %s: %d is used", quote(w.Text), addr.BitLen())
 	return netip.PrefixFrom(addr, addr.BitLen()), true
@@ -154,15 +157,15 @@ func (l *loader) readPrefix(w syntax.Word) (netip.Prefix, bool) {
 // netmask warns about a netmask after an address, and says how to write it as a prefix length. name is the word before
 // the netmask, or the netmask itself.
 func (l *loader) netmask(name, value syntax.Word, p netip.Prefix) {
-	remedy := "write the prefix length after the address, as in 10.0.0.3/24"
+	remedy := "put a prefix length after the address instead, as in 10.0.0.3/24"
 	if mask, err := netip.ParseAddr(value.Text); err == nil && mask.Is4() == p.Addr().Is4() {
-		remedy = fmt.Sprintf("write the prefix length: %s/%d", p.Addr(), maskBits(mask))
+		remedy = fmt.Sprintf("use a prefix length instead: %s/%d", p.Addr(), maskBits(mask))
 	}
 	what := "netmask"
 	if name != value {
 		what = name.Text
 	}
-	l.Warn(name, remedy, "an address takes no %s: the prefix length %d is used", what, p.Bits())
+	l.Warn(name, remedy, "a %s after an address is not supported: the prefix length %d is used", what, p.Bits())
 }
 
 // isMask reports whether an address is a netmask. No host has an address that begins like one.
@@ -188,14 +191,16 @@ func (l *loader) addressOption(a *Address, name, value syntax.Word) bool {
 	switch name.Text {
 	case "dev":
 		if value.Text = l.InterfaceName(value.Text); len(value.Text) > maxLabel {
-			l.Fail(value, "write at most 15 characters", "%s is not a valid interface name: keepalived drops the address %s", quote(value.Text), a.Prefix.Addr())
+			l.Fail(value, "use a name of at most 15 characters",
+				"%s is not a valid interface name: keepalived drops the address %s", quote(value.Text), a.Prefix.Addr())
 			return false
 		}
 		l.noLabel(value)
 		a.Interface = value.Text
 	case "label":
 		if len(value.Text) > maxLabel {
-			l.Fail(value, "write at most 15 characters", "label %s is longer than 15 characters: keepalived drops the address %s", quote(value.Text), a.Prefix.Addr())
+			l.Fail(value, "use a name of at most 15 characters",
+				"label %s is longer than 15 characters: keepalived drops the address %s", quote(value.Text), a.Prefix.Addr())
 			return false
 		}
 		a.Label = value.Text
@@ -209,27 +214,29 @@ func (l *loader) addressOption(a *Address, name, value syntax.Word) bool {
 		n, err := strconv.Atoi(value.Text)
 		known := slices.Contains([]string{"global", "site", "link", "host", "nowhere"}, value.Text)
 		if !known && (err != nil || n < 0 || n > 255) {
-			l.Warn(value, "write global, site, link, host, nowhere or a number up to 255", "unknown scope %s: global is used", quote(value.Text))
+			l.Warn(value, "use global, site, link, host, nowhere or a number up to 255",
+				"unknown scope %s: global is used", quote(value.Text))
 			return true
 		}
 		a.Scope = value.Text
 	case "-nodad", "nodad":
-		l.Warn(name, "remove it",
-			"%s is usable immediately, without duplicate address detection: %s is ignored", a.Prefix.Addr(), name.Text)
+		l.Warn(name, "remove the option",
+			"%s is ignored, because solovip always adds %s without duplicate address detection", name.Text, a.Prefix.Addr())
 	case "preferred_lft":
 		if a.Prefix.Addr().Is6() {
 			a.Preferred = readPreferred(l.Reader, value)
 		}
 	case "noprefixroute":
 		if !a.Prefix.IsSingleIP() { // otherwise there is no such route
-			l.Advise(name, fmt.Sprintf("write %s/%d, which adds no route either", a.Prefix.Addr(), a.Prefix.Addr().BitLen()), "noprefixroute has no effect: the host gets a route to %s with %s", a.Prefix.Masked(), a.Prefix.Addr())
+			l.Advise(name, fmt.Sprintf("use %s/%d, which adds no route to the network", a.Prefix.Addr(), a.Prefix.Addr().BitLen()),
+				"noprefixroute has no effect: the host still gets a route to %s when %s is added", a.Prefix.Masked(), a.Prefix.Addr())
 		}
 	case "no_track": // an address that somebody removes is put back all the same
 		a.Untracked = true
 	default:
 		switch {
 		case slices.Contains(addressOptions, name.Text):
-			l.Advise(name, "remove it", "the address %s is used, but its option %s has no effect", a.Prefix.Addr(), name.Text)
+			l.Advise(name, "remove the option", "the address %s is used, but its option %s has no effect", a.Prefix.Addr(), name.Text)
 		case isAddress(name.Text):
 			second, _ := netip.ParseAddr(name.Text) // not valid with a prefix length
 			if isMask(second) {
@@ -237,12 +244,13 @@ func (l *loader) addressOption(a *Address, name, value syntax.Word) bool {
 				return true
 			}
 			if a.Prefix.Addr().Is4() && a.Prefix.Bits() <= 30 && second == lastAddr(a.Prefix) {
-				l.Warn(name, "write brd "+name.Text, "the broadcast address %s is ignored: brd is missing before it", second)
+				l.Warn(name, "change it to brd "+name.Text,
+					"the broadcast address %s is ignored, because the keyword brd is missing before it", second)
 				return true
 			}
-			l.Fail(name, "put each address on a line of its own", "two addresses in one line: keepalived drops %s", name.Text)
+			l.Fail(name, "put each address on a line of its own", "there are two addresses on one line: keepalived drops %s", name.Text)
 		default:
-			l.Warn(name, reading.DidYouMean(name.Text, usefulOptions), "unknown option %s of an address: it is ignored", quote(name.Text))
+			l.Warn(name, reading.DidYouMean(name.Text, usefulOptions), "unknown address option %s: it is ignored", quote(name.Text))
 		}
 	}
 	return true
@@ -254,18 +262,20 @@ func (l *loader) broadcast(a *Address, w syntax.Word) bool {
 	if w.Text != "+" && w.Text != "-" {
 		b, err := netip.ParseAddr(w.Text)
 		if err != nil || !b.Is4() {
-			l.Fail(w, "write an IPv4 address, or +", "brd %s is not an address: keepalived drops the address %s", quote(w.Text), p.Addr())
+			l.Fail(w, "use an IPv4 address, or + to derive it from the prefix length",
+				"brd %s is not an address: keepalived drops the address %s", quote(w.Text), p.Addr())
 			return false
 		}
 		a.Broadcast = b
 		return true
 	}
 	if p.Addr().Is6() {
-		l.Warn(w, "remove it", "IPv6 has no broadcast addresses: brd is ignored")
+		l.Warn(w, "remove brd and its value", "IPv6 has no broadcast addresses: brd is ignored")
 		return true
 	}
 	if p.Bits() > 30 {
-		l.Warn(w, "write a prefix length up to 30 after the address", "the prefix of %s is too long for a broadcast address: brd is ignored", p)
+		l.Warn(w, "give the address a prefix length of at most 30",
+			"the prefix of %s is too long for a broadcast address: brd is ignored", p)
 		return true
 	}
 	a.Broadcast = p.Masked().Addr()

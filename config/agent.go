@@ -30,7 +30,8 @@ func (l *loader) readAgent(f *Fencing, block *syntax.Node) {
 		switch {
 		case n.Block || len(n.Words) != 2:
 			l.Fail(key, oneValue(n.Args(),
-				"write KEY VALUE, a value with spaces in double quotes"), "agent %s: %s is not a key with a value", a.Name, quote(key.Text))
+				"use the form KEY VALUE, and put a value with spaces in double quotes"),
+				"agent %s: the option %s must be followed by exactly one value", a.Name, quote(key.Text))
 		case slices.Contains(seen, key.Text):
 			l.Fail(key, "remove one of the two", "agent %s: %s is given twice", a.Name, key.Text)
 		default:
@@ -39,7 +40,7 @@ func (l *loader) readAgent(f *Fencing, block *syntax.Node) {
 		}
 	}
 	if err := l.opt.Program(a.Name, ""); err != nil {
-		l.Advise(name, "install it on the nodes, or write its full path", "agent %s: %v", a.Name, err)
+		l.Advise(name, "install the fence agent on the nodes, or use its full path", "agent %s cannot be run: %v", a.Name, err)
 	}
 	l.OwnProgram(name, "agent "+a.Name, []string{a.Name})
 	f.Agents = append(f.Agents, a)
@@ -56,11 +57,12 @@ func (l *loader) agentKey(a *Agent, key, value syntax.Word) {
 	case "node":
 		a.Node = value.Text
 		if c := l.cfg.Cluster; c != nil && !slices.ContainsFunc(c.Nodes, func(m Member) bool { return m.Name == a.Node }) {
-			l.Fail(value, "name the node that this agent switches off", "agent %s: there is no node %s in the cluster", a.Name, quote(a.Node))
+			l.Fail(value, "use the name, from the cluster block, of the node that this agent powers off",
+				"agent %s: there is no node %s in the cluster", a.Name, quote(a.Node))
 		}
 	case "action":
 		if a.Reboot = value.Text == "reboot"; !a.Reboot && value.Text != "off" {
-			l.Fail(value, "write off or reboot", "agent %s: action %s is neither off nor reboot", a.Name, quote(value.Text))
+			l.Fail(value, "set action to off or reboot", "agent %s: action %s is neither off nor reboot", a.Name, quote(value.Text))
 		}
 	case "delay":
 		seconds(&a.Delay, 0)
@@ -74,7 +76,8 @@ func (l *loader) agentKey(a *Agent, key, value syntax.Word) {
 		}
 	default:
 		if strings.Contains(key.Text, "=") {
-			l.Fail(key, "write KEY VALUE, separated by a space", "agent %s: %s is not a key", a.Name, quote(key.Text))
+			l.Fail(key, "use the form KEY VALUE, with a space instead of =",
+				"agent %s: %s is not a valid option name", a.Name, quote(key.Text))
 			return
 		}
 		a.Parameters = append(a.Parameters, Parameter{Key: key.Text, Value: value.Text})

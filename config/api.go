@@ -55,14 +55,15 @@ func (l *loader) readAPI(block *syntax.Node) {
 		a.CertFile, a.CertKeyFile = w.CertFile, w.CertKeyFile
 	}
 	if a.CertFile == "" || a.CertKeyFile == "" {
-		l.Fail(block.Head(), "write cert_file and cert_key_file, with a certificate for this host",
+		l.Fail(block.Head(), "set cert_file and cert_key_file to a certificate for this host and its private key",
 			"the api block has no certificate, but the API is only served over TLS")
 	}
 	if a.CAFile == "" && a.ReadTokenFile == "" && a.WriteTokenFile == "" {
-		l.Fail(block.Head(), "write ca_file, read_token_file or write_token_file", "the api block gives no client access")
+		l.Fail(block.Head(), "set ca_file, read_token_file or write_token_file",
+			"the api block configures no authentication, so no client could use the API")
 	}
 	if len(a.WriteNames) > 0 && a.CAFile == "" {
-		l.Fail(names, "write ca_file too", "write_names has no effect without ca_file, because clients are not asked for a certificate")
+		l.Fail(names, "set ca_file as well", "write_names has no effect without ca_file, because clients are not asked for a certificate")
 	}
 }
 
@@ -74,7 +75,8 @@ func (l *loader) listenAt(w syntax.Word, what string, example int) netip.AddrPor
 	}
 	if err != nil || at.Port() == 0 || at.Addr().IsMulticast() {
 		port := strconv.Itoa(example)
-		l.Fail(w, "write "+what+" "+port+", or an address of this host with a port, as in 10.0.0.11:"+port+" or [fd00::11]:"+port,
+		l.Fail(w,
+			"use a port, as in "+what+" "+port+", or an address of this host with a port, as in 10.0.0.11:"+port+" or [fd00::11]:"+port,
 			"%s %s is neither a port nor ADDRESS:PORT", what, quote(w.Text))
 		return netip.AddrPort{}
 	}

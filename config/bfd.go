@@ -80,16 +80,20 @@ func (l *loader) readBFDInstance(block *syntax.Node) {
 	case !b.Neighbor.IsValid():
 		given := slices.ContainsFunc(block.Children, func(n *syntax.Node) bool { return slices.Contains(neighbors, n.Keyword()) })
 		if !given && !l.AnyBad(block, neighbors...) { // otherwise the mistake was already reported
-			l.Warn(name, "write neighbor_ip and the address of the neighbour", "bfd_instance %s has no neighbour: it is ignored", quote(name.Text))
+			l.Warn(name, "set neighbor_ip to the address of the BFD neighbour",
+				"bfd_instance %s has no neighbor_ip: the block is ignored", quote(name.Text))
 		}
 		return
 	case b.Source.IsValid() && b.Source.Is6() != b.Neighbor.Is6():
-		l.Warn(name, "write a source_ip of the same family as neighbor_ip", "source_ip %v and neighbor_ip %v of bfd_instance %s are of different families: it is ignored", b.Source, b.Neighbor, quote(name.Text))
+		l.Warn(name, "use a source_ip of the same family as neighbor_ip",
+			"source_ip %v and neighbor_ip %v of bfd_instance %s are of different address families: the block is ignored", b.Source,
+			b.Neighbor, quote(name.Text))
 		return
 	}
 	for _, o := range l.cfg.BFDInstances {
 		if o.Neighbor == b.Neighbor {
-			l.Warn(name, "track "+o.Name+" instead", "bfd_instance %s has the same neighbour as %s: it is ignored", quote(name.Text), quote(o.Name))
+			l.Warn(name, "track "+o.Name+" instead",
+				"bfd_instance %s is ignored, because it has the same neighbour as %s", quote(name.Text), quote(o.Name))
 			return
 		}
 	}
@@ -110,7 +114,7 @@ func (l *loader) bfdKeyword(b *BFDInstance, n *syntax.Node) {
 			if n.Keyword() == "source_ip" {
 				what = "it"
 			}
-			l.Warn(w, "write a unicast host address", "%s %s is not the address of a host: %s is ignored", n.Keyword(), quote(w.Text), what)
+			l.Warn(w, "use a unicast host address", "%s %s is not the address of a host: %s is ignored", n.Keyword(), quote(w.Text), what)
 			return
 		}
 		if n.Keyword() == "source_ip" {
@@ -152,11 +156,11 @@ func (l *loader) finishHops(b *BFDInstance, hops int) {
 // milliseconds reads a time in milliseconds, with up to three decimals. least is the minimum, in milliseconds.
 func (l *loader) milliseconds(n *syntax.Node, least int, to *time.Duration) {
 	w := n.Args()[0]
-	remedy := fmt.Sprintf("write a number of milliseconds from %d to %d", least, mostBFDMillis)
+	remedy := fmt.Sprintf("use a number of milliseconds from %d to %d", least, mostBFDMillis)
 	whole, fraction, _ := strings.Cut(strings.TrimPrefix(w.Text, "+"), ".")
 	if whole+fraction == "" || len(whole) > 7 || strings.Trim(whole+fraction, "0123456789") != "" {
 		if d, err := time.ParseDuration(w.Text); err == nil && d > 0 {
-			remedy = fmt.Sprintf("write %g (the value is in milliseconds)", float64(d)/float64(time.Millisecond))
+			remedy = fmt.Sprintf("change it to %g (the value is in milliseconds)", float64(d)/float64(time.Millisecond))
 		}
 		l.Warn(w, remedy, "%s %s is not a time in milliseconds: it is ignored", n.Keyword(), quote(w.Text))
 		return
@@ -185,11 +189,11 @@ func (l *loader) finishBFDTracks(d *draft, list []trackDraft) {
 		}
 		switch fixed := l.fixed(d, t); {
 		case b.NoVRRP:
-			l.Warn(t.word, "add the keyword vrrp to the bfd_instance, or remove its keyword checker",
-				"bfd_instance %s is for checkers only: the entry is ignored", quote(t.Name))
+			l.Warn(t.word, `add the line "vrrp" to the bfd_instance, or remove its line "checker"`,
+				"bfd_instance %s is restricted to BFD_CHECK: this track_bfd entry is ignored", quote(t.Name))
 		case t.Weight != 0 && fixed != "":
-			l.Warn(t.word, "add weight 0 after it, so that a failure puts the instance into FAULT",
-				"the priority of %s cannot change, so the BFD session %s has no effect", fixed, quote(t.Name))
+			l.Warn(t.word, "add weight 0 to this entry, so that a failure puts the instance into FAULT",
+				"the BFD session %s has no effect: its weight cannot change the priority of %s", quote(t.Name), fixed)
 		default:
 			d.TrackBFD = append(d.TrackBFD, t.Track)
 		}

@@ -41,7 +41,7 @@ func (l *loader) fields(block *syntax.Node, repeat, lists []string, f func(n *sy
 		}
 		seen[k] = true
 		if args := n.Args(); len(args) > 1 && !slices.Contains(lists, k) {
-			l.Fail(args[1], oneValue(args, "put a value with spaces in double quotes"), "%s takes one value", k)
+			l.Fail(args[1], oneValue(args, "put a value with spaces in double quotes"), "%s accepts only one value", k)
 			continue
 		}
 		if len(n.Args()) == 0 { // its value is optional
@@ -61,13 +61,13 @@ func oneValue(args []syntax.Word, usual string) string {
 	if _, err := time.ParseDuration(args[0].Text + args[1].Text); err == nil {
 		return "write " + args[0].Text + args[1].Text + ", without a space"
 	}
-	return "write one value; a time has its unit without a space, as in 500ms, 2s or 1m"
+	return "give only one value; write a duration without a space before its unit, as in 500ms, 2s or 1m"
 }
 
 // once returns false and adds an error if one of solovip's own blocks is given a second time.
 func (l *loader) once(block *syntax.Node, before bool) bool {
 	if before {
-		l.Fail(block.Head(), "merge the two", "%s is given twice", block.Keyword())
+		l.Fail(block.Head(), "merge the two blocks", "the %s block is given twice", block.Keyword())
 	}
 	return !before
 }
@@ -76,7 +76,7 @@ func (l *loader) once(block *syntax.Node, before bool) bool {
 func (l *loader) plainName(w syntax.Word, what string) bool {
 	letters := "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 	if w.Text == "" || len(w.Text) > maxName || strings.Trim(w.Text, letters) != "" || w.Text[0] == '.' {
-		l.Fail(w, "use letters, digits, - and _, 63 at most", "%s %s is not a valid name", what, quote(w.Text))
+		l.Fail(w, "use only letters, digits, - and _, and at most 63 characters", "%s %s is not a valid name", what, quote(w.Text))
 		return false
 	}
 	return true
@@ -85,8 +85,8 @@ func (l *loader) plainName(w syntax.Word, what string) bool {
 // readCluster reads the cluster block.
 func (l *loader) readCluster(block *syntax.Node) {
 	if l.cfg.Cluster != nil && len(l.drafts) > 0 {
-		l.Fail(block.Head(), "merge the two",
-			"cluster is given twice: a node can belong to only one cluster; only a witness can serve several")
+		l.Fail(block.Head(), "merge the two blocks",
+			"the cluster block is given twice, but a node can belong to only one cluster (only a witness can serve several)")
 		return
 	}
 	name := block.Args()[0]
@@ -104,7 +104,7 @@ func (l *loader) readCluster(block *syntax.Node) {
 		case "witness":
 			l.readMember(c, n, &c.Witnesses)
 		case "mesh_port":
-			if v, ok := l.Number(Error, "mesh_port", w, 1, 65535, "the mesh has no port"); ok {
+			if v, ok := l.Number(Error, "mesh_port", w, 1, 65535, "it cannot be used"); ok {
 				c.MeshPort = uint16(v)
 			}
 		case "mesh_network":
@@ -118,7 +118,7 @@ func (l *loader) readCluster(block *syntax.Node) {
 			l.readMode(c, w)
 		case "parting_vote":
 			if c.PartsAlways = w.Text == "always"; !c.PartsAlways && w.Text != "auto" {
-				l.Fail(w, "write parting_vote auto or parting_vote always", "unknown parting_vote %s", quote(w.Text))
+				l.Fail(w, "set parting_vote to auto or always", "unknown value %s for parting_vote", quote(w.Text))
 			}
 		case "advisory_checks":
 			l.dropped.readAdvisory(c, n)
@@ -145,21 +145,23 @@ func (l *loader) checkCluster(c *Cluster, block *syntax.Node) {
 			nodes++
 		}
 	}
-	const remedy = "write node NAME ADDRESS for each node"
+	const remedy = `add a line "node NAME ADDRESS" for each node`
 	switch {
 	case nodes == 1 && (l.leases || c.Quorum || l.cfg.Bucket != nil): // one node is left of a cluster, for example while a machine is replaced
 		l.Advise(name, remedy, "cluster %s has 1 node, so there is no backup to take over", quote(c.Name))
 	case nodes == 1:
-		l.Fail(name, remedy+"; if this is the last node of a cluster in mode quorum, write mode quorum", "cluster %s has 1 node, but needs at least two", quote(c.Name))
+		l.Fail(name, remedy+`; if this is the last remaining node of a cluster in mode quorum, add the line "mode quorum"`,
+			"cluster %s has 1 node, but needs at least two", quote(c.Name))
 	case nodes == 0:
 		l.Fail(name, remedy, "cluster %s has no nodes, but needs at least two", quote(c.Name))
 	}
 	switch {
 	case c.KeyFile == "" && !c.Insecure && !l.AnyBad(block, "key_file", "insecure"):
-		l.Fail(name, "create a key with `solovip keygen`, copy it to all nodes, and write key_file /etc/solovip/mesh.key",
+		l.Fail(name, "create a key with `solovip keygen`, copy it to all nodes, and set key_file to /etc/solovip/mesh.key",
 			"cluster %s has no key_file, so traffic between the members would not be encrypted", quote(c.Name))
 	case c.KeyFile != "" && c.Insecure:
-		l.Fail(name, "remove one of the two", "cluster %s has both a key_file and insecure on", quote(c.Name))
+		l.Fail(name, "remove insecure to encrypt the mesh, or remove key_file",
+			"cluster %s has both a key_file and insecure on, which contradict each other", quote(c.Name))
 	case c.Insecure:
 		l.Advise(name, "create a key with `solovip keygen`, and set key_file to its path",
 			"the mesh is not encrypted: anybody who can reach its port can forge messages between the members")
@@ -174,16 +176,18 @@ func (l *loader) readMode(c *Cluster, w syntax.Word) {
 	case c.Veto:
 		l.veto = w
 	case !c.Quorum:
-		l.Fail(w, "write mode quorum or mode veto, or remove it", "unknown mode %s: only quorum and veto are possible", quote(w.Text))
+		l.Fail(w, "set mode to quorum or veto, or remove the line",
+			"unknown mode %s: this keyword accepts only quorum and veto", quote(w.Text))
 	case l.leases:
-		l.Fail(w, "remove one of the two", "mode quorum does not work with a witness block, which selects the mode lease")
+		l.Fail(w, "remove this line or the witness block",
+			"mode quorum does not work with a witness block, because that block selects mode lease")
 	}
 }
 
 // finishVeto refuses the line mode veto in a cluster that has another mode.
 func (l *loader) finishVeto() {
 	if !l.veto.Pos.IsZero() && l.cfg.Permits() {
-		l.Fail(l.veto, "remove this line", "mode veto is for two nodes without a witness or a bucket")
+		l.Fail(l.veto, "remove this line", "mode veto is only possible in a cluster of two nodes without a witness or a bucket")
 	}
 }
 
@@ -191,7 +195,8 @@ func (l *loader) finishVeto() {
 func (l *loader) readMember(c *Cluster, n *syntax.Node, to *[]Member) {
 	args := n.Args()
 	if len(args) != 2 {
-		l.Fail(args[len(args)-1], "write "+n.Keyword()+" NAME ADDRESS", "%s takes a name and an address", n.Keyword())
+		l.Fail(args[len(args)-1], "use the form "+n.Keyword()+" NAME ADDRESS",
+			"%s must be followed by a name and an address", n.Keyword())
 		return
 	}
 	if !l.plainName(args[0], n.Keyword()) {
@@ -199,11 +204,12 @@ func (l *loader) readMember(c *Cluster, n *syntax.Node, to *[]Member) {
 	}
 	a, err := netip.ParseAddr(args[1].Text)
 	if err != nil || a.Unmap().IsUnspecified() || a.IsMulticast() {
-		l.Fail(args[1], "write the address of the host, without a prefix", "%s %s: %s is not the address of a host", n.Keyword(), args[0].Text, quote(args[1].Text))
+		l.Fail(args[1], "use the IP address of the host, without a prefix length",
+			"%s %s: %s is not the address of a host", n.Keyword(), args[0].Text, quote(args[1].Text))
 		return
 	}
 	if a.Is6() && a.IsLinkLocalUnicast() {
-		l.Fail(args[1], "use addresses that are not link-local, for instance from fd00::/8",
+		l.Fail(args[1], "use addresses that are not link-local, for example from fd00::/8",
 			"%s %s: a link-local address cannot be used, because it is not unique across links", n.Keyword(), args[0].Text)
 		return
 	}
@@ -214,14 +220,14 @@ func (l *loader) readMember(c *Cluster, n *syntax.Node, to *[]Member) {
 	}
 	if len(c.Nodes)+len(c.Witnesses) == arbiter.MaxMembers {
 		l.Fail(args[0], "divide the nodes among several clusters",
-			"a cluster has at most %d members, witnesses included", arbiter.MaxMembers)
+			"too many members: a cluster can have at most %d members, including witnesses", arbiter.MaxMembers)
 		return
 	}
 	m := Member{Name: args[0].Text, Addr: a.Unmap(), Pos: args[0].Pos}
 	for _, o := range slices.Concat(c.Nodes, c.Witnesses) {
 		switch {
 		case o.Name == m.Name:
-			l.Fail(args[0], "give each member a name of its own", "%s is already a member, at %s", quote(m.Name), o.Pos)
+			l.Fail(args[0], "give each member a name of its own", "a member named %s is already defined at %s", quote(m.Name), o.Pos)
 			return
 		case o.Addr == m.Addr:
 			l.Fail(args[1], "give each node and each witness its own address", "%s is already the address of %s", m.Addr, quote(o.Name))
@@ -239,14 +245,14 @@ func (l *loader) onOff(n *syntax.Node, w syntax.Word) bool {
 	case "off", "false", "no":
 		return false
 	}
-	l.Fail(w, "write on or off", "%s %s is neither on nor off", n.Keyword(), quote(w.Text))
+	l.Fail(w, "use on or off", "%s %s is neither on nor off", n.Keyword(), quote(w.Text))
 	return false
 }
 
 // absolute checks that a path is absolute, because the daemon's working directory differs from the operator's.
 func (l *loader) absolute(w syntax.Word, what string) {
 	if !strings.HasPrefix(w.Text, "/") {
-		l.Fail(w, "write the full path, starting with /", "%s %s is not an absolute path", what, quote(w.Text))
+		l.Fail(w, "use the full path, starting with /", "%s %s is not an absolute path", what, quote(w.Text))
 	}
 }
 
@@ -281,15 +287,16 @@ func (l *loader) readWitness(block *syntax.Node) {
 	})
 	switch {
 	case wit.CertFile != "" && wit.CertKeyFile == "":
-		l.Fail(cert, "write cert_key_file too", "cert_file without cert_key_file")
+		l.Fail(cert, "set cert_key_file as well", "cert_file is set without cert_key_file")
 	case wit.CertFile == "" && wit.CertKeyFile != "":
-		l.Fail(key, "write cert_file too", "cert_key_file without cert_file")
+		l.Fail(key, "set cert_file as well", "cert_key_file is set without cert_file")
 	}
 	if len(wit.Endpoints) == 0 && !slices.ContainsFunc(block.Children, func(n *syntax.Node) bool { return n.Keyword() == "endpoints" }) {
-		l.Fail(block.Head(), "write endpoints https://ADDRESS:2379", "witness without endpoints")
+		l.Fail(block.Head(), `add the line "endpoints https://ADDRESS:2379"`, "the witness block has no endpoints")
 	}
 	if l.cfg.Cluster == nil {
-		l.Fail(block.Head(), "write cluster NAME { ... } with the nodes", "witness without a cluster block: the nodes are unknown")
+		l.Fail(block.Head(), "add a block cluster NAME { ... } that lists the nodes",
+			"there is a witness block without a cluster block, so the nodes are unknown")
 	}
 }
 
@@ -302,12 +309,12 @@ func (l *loader) readEndpoint(wit *Witness, w syntax.Word) {
 	}
 	switch {
 	case strings.ContainsAny(w.Text, ",;"):
-		l.Fail(w, "separate them by spaces", "endpoints %s contains more than one URL", quote(w.Text))
+		l.Fail(w, "separate the URLs with spaces", "endpoints %s contains more than one URL", quote(w.Text))
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil ||
 		strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "":
-		l.Fail(w, "write https://ADDRESS:2379", "endpoints %s is not a valid etcd URL", quote(w.Text))
+		l.Fail(w, "use the form https://ADDRESS:2379", "endpoints %s is not a valid etcd URL", quote(w.Text))
 	case port < 1 || port > 65535:
-		l.Fail(w, "write the port too: "+strings.TrimRight(w.Text, "/:")+":2379", "endpoints %s has no port", quote(w.Text))
+		l.Fail(w, "add the port: "+strings.TrimRight(w.Text, "/:")+":2379", "endpoints %s has no port", quote(w.Text))
 	case slices.Contains(wit.Endpoints, w.Text):
 		l.Fail(w, "remove one of the two", "endpoints %s is given twice", quote(w.Text))
 	default:
@@ -323,7 +330,7 @@ func (l *loader) readEndpoint(wit *Witness, w syntax.Word) {
 func (l *loader) readTiming(wit *Witness, args []syntax.Word) {
 	wit.Timing.Pos = args[0].Pos
 	names := []string{"auto", "fast", "wan"}
-	remedy := "write auto, fast, wan, or three durations in seconds: renew, hold and wait, for instance 0.7 2.8 3"
+	remedy := "use auto, fast or wan, or three durations in seconds (renewal interval, hold time and wait time), for example 0.7 2.8 3"
 	switch {
 	case len(args) == 1 && slices.Contains(names, args[0].Text):
 		wit.Timing.Name = args[0].Text
@@ -335,7 +342,7 @@ func (l *loader) readTiming(wit *Witness, args []syntax.Word) {
 		l.Fail(args[0], remedy, "unknown timing %s", quote(args[0].Text))
 		return
 	case len(args) != 3:
-		l.Fail(args[len(args)-1], remedy, "timing takes a name or three durations")
+		l.Fail(args[len(args)-1], remedy, "timing must be followed by either one name or three durations")
 		return
 	}
 	wit.Timing.Name = "custom"
@@ -347,7 +354,8 @@ func (l *loader) readTiming(wit *Witness, args []syntax.Word) {
 		*to = t
 	}
 	if t := wit.Timing; t.Renew >= t.Hold || t.Hold >= t.Wait {
-		l.Fail(args[0], remedy, "timing %s %s %s: renew must be shorter than hold, and hold shorter than wait",
+		l.Fail(args[0], remedy,
+			"timing %s %s %s: the three durations (renewal interval, hold time and wait time) must each be longer than the one before",
 			reading.InSeconds(t.Renew), reading.InSeconds(t.Hold), reading.InSeconds(t.Wait))
 	}
 }
@@ -371,9 +379,9 @@ func (l *loader) claim(w syntax.Word) {
 	letters := func(name string) string { return strings.Trim(name, "0123456789") }
 	remedy := reading.DidYouMean(w.Text, slices.DeleteFunc(slices.Clone(names), func(n string) bool { return letters(n) == letters(w.Text) }))
 	if remedy == "" && len(names) > 0 {
-		remedy = "write its current name, one of: " + strings.Join(names[:min(len(names), 8)], ", ")
+		remedy = "use one of the names that are defined: " + strings.Join(names[:min(len(names), 8)], ", ")
 	}
-	l.Fail(w, remedy, "there is no vrrp_instance and no vrrp_sync_group %s", quote(w.Text))
+	l.Fail(w, remedy, "there is no vrrp_instance or vrrp_sync_group named %s", quote(w.Text))
 }
 
 // fencingDefaults sets the defaults for a configuration without a fencing block.
@@ -398,11 +406,12 @@ func (l *loader) readFencing(block *syntax.Node) {
 		case "reference":
 			a, err := netip.ParseAddr(w.Text)
 			if err != nil || a.IsUnspecified() || a.IsMulticast() {
-				l.Fail(w, "write the address of a router, without a prefix", "reference %s is not the address of a host", quote(w.Text))
+				l.Fail(w, "use the IP address of a router, without a prefix length",
+					"reference %s is not the address of a host", quote(w.Text))
 				return
 			}
 			if a.Is6() && a.IsLinkLocalUnicast() && a.Zone() == "" {
-				l.Fail(w, "write its interface after it, as in "+w.Text+"%eth0",
+				l.Fail(w, "add the interface to the address, as in "+w.Text+"%eth0",
 					"reference %s: a link-local address needs an interface, because it is not unique across links", quote(w.Text))
 				return
 			}
@@ -421,13 +430,14 @@ func (l *loader) readFencing(block *syntax.Node) {
 				return
 			}
 			if t, ok := l.Duration("clear_after", w, time.Millisecond, 24*time.Hour,
-				"write manual if only an operator may clear a fencing"); ok {
+				"use clear_after manual if a fenced node should stay fenced until an operator clears it"); ok {
 				f.ClearAfter = t
 			}
 		}
 	})
 	if f.OnIsolation == IsolationFence && len(f.Agents) == 0 && !l.AnyBad(block, "agent") {
-		l.Fail(isolation, "write agent NAME { ... }", "on_isolation fence needs an agent block: without one, no node can be powered off")
+		l.Fail(isolation, "add a block agent NAME { ... } for your fence agent",
+			"on_isolation fence needs an agent block: without one, no node can be powered off")
 	}
 }
 
@@ -444,13 +454,14 @@ func (l *loader) readWatchdog(f *Fencing, args []syntax.Word) {
 	}
 	switch {
 	case len(args) > 1 || len(args) > 0 && named && mode == WatchdogOff:
-		l.Fail(args[len(args)-1], "write watchdog required "+defaultWatchdog, "watchdog takes off, or preferred or required with a device")
+		l.Fail(args[len(args)-1], "use off alone, or preferred or required with one device, as in watchdog required "+defaultWatchdog,
+			"watchdog has too many values")
 		return
 	case len(args) == 1:
 		dog.Device = args[0].Text
 		if !strings.HasPrefix(dog.Device, "/") {
 			remedy := reading.DidYouMean(dog.Device, slices.Sorted(maps.Keys(words)))
-			remedy = cmp.Or(remedy, "write off, preferred or required, then the full path of the device")
+			remedy = cmp.Or(remedy, "use off, or use preferred or required followed by the full path of the device")
 			l.Fail(args[0], remedy, "watchdog %s is neither a mode nor an absolute path", quote(dog.Device))
 			return
 		}
@@ -470,7 +481,7 @@ func (l *loader) readIsolation(f *Fencing, w syntax.Word) {
 	case "fence":
 		f.OnIsolation = IsolationFence
 	default:
-		l.Fail(w, "write `hold`, `claim` or `fence`", "unknown on_isolation %s", quote(w.Text))
+		l.Fail(w, "use on_isolation hold, on_isolation claim or on_isolation fence", "unknown value %s for on_isolation", quote(w.Text))
 	}
 }
 
@@ -486,7 +497,7 @@ func (l *loader) readGate(f *Fencing, w syntax.Word) {
 	case "off", "false", "no":
 		f.Gate = GateOff
 	default:
-		l.Fail(w, "write on, lifetime or off", "unknown gate %s", quote(w.Text))
+		l.Fail(w, "set gate to on, lifetime or off", "unknown value %s for the keyword gate", quote(w.Text))
 	}
 }
 
@@ -494,9 +505,9 @@ func (l *loader) readGate(f *Fencing, w syntax.Word) {
 // the next holder would take it while this node still answers for it.
 func (l *loader) finishGate() {
 	if l.cfg.Fencing.Gate == GateOff && l.cfg.Permits() {
-		l.Fail(l.gate, "write gate on, which needs nf_tables in the kernel; or write gate lifetime, which lets the VIP expire instead, "+
-			"up to 1.3 s later, and slows failover by as much",
-			"gate off: if a node's daemon froze or was killed, nothing would stop that "+
+		l.Fail(l.gate, "use gate on, which blocks an expired VIP with nftables; if the kernel has no nf_tables, use gate lifetime, "+
+			"which removes the VIP up to 1.3 s later and slows failover by as much",
+			"gate off is not allowed in mode lease or quorum: if a node's daemon froze or was killed, nothing would stop that "+
 				"node from answering on its VIPs")
 	}
 }

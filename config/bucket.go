@@ -29,11 +29,12 @@ func BucketURL(text string) (string, error) {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
-		return "", errors.New("the url does not begin with https:// and the host of the store")
+		return "", errors.New("the url must begin with https://, followed by the host name of the object store")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return "", errors.New("the url may contain only a host and a path: put the access keys in the credentials file")
 	case !bucketPath.MatchString(path.Clean(u.Path)):
-		return "", errors.New("the url needs the name of the bucket after the host, and only letters, digits, dots, - and _ in its path")
+		return "", errors.New("the url must have the name of the bucket after the host, and its path may contain only letters, " +
+			"digits, dots, - and _")
 	}
 	return u.Scheme + "://" + strings.ToLower(u.Host) + path.Clean(u.Path), nil
 }
@@ -43,7 +44,7 @@ func (l *loader) readBucket(block *syntax.Node) {
 	if !l.once(block, l.cfg.Bucket != nil) {
 		return
 	}
-	const form = "write url https://HOST/BUCKET/PATH"
+	const form = "set url to https://HOST/BUCKET/PATH"
 	b, given := &Bucket{Pos: block.Pos(), head: block.Head()}, false
 	l.cfg.Bucket = b
 	l.fields(block, nil, nil, func(n *syntax.Node, w syntax.Word) {
@@ -55,7 +56,7 @@ func (l *loader) readBucket(block *syntax.Node) {
 				l.Fail(w, form, "%v", err)
 			} else if strings.HasPrefix(b.URL, "http:") {
 				l.Advise(w, "use https",
-					"the connection to the bucket is not encrypted: anyone who impersonates the store could cause a split brain")
+					"the connection to the bucket is not encrypted: anyone who impersonates the object store could cause a split brain")
 			}
 		case "region":
 			if l.plainName(w, "region") {
@@ -70,10 +71,11 @@ func (l *loader) readBucket(block *syntax.Node) {
 		}
 	})
 	if !given && !l.AnyBad(block, "url") {
-		l.Fail(b.head, form, "bucket without url")
+		l.Fail(b.head, form, "the bucket block has no url")
 	}
 	if b.CredentialsFile == "" && !l.AnyBad(block, "credentials_file") {
-		l.Fail(b.head, "write credentials_file /etc/solovip/bucket.credentials", "bucket without credentials_file")
+		l.Fail(b.head, "set credentials_file to the file with the access keys, for example /etc/solovip/bucket.credentials",
+			"the bucket block has no credentials_file")
 	}
 }
 
@@ -82,13 +84,16 @@ func (l *loader) finishBucket() {
 	switch b, c := l.cfg.Bucket, l.cfg.Cluster; {
 	case b == nil:
 	case c == nil:
-		l.Fail(b.head, "write cluster NAME { ... } with the two nodes", "bucket without a cluster block: the nodes are unknown")
+		l.Fail(b.head, "add a block cluster NAME { ... } that lists the two nodes",
+			"there is a bucket block without a cluster block, so the nodes are unknown")
 	case l.cfg.Witness != nil:
-		l.Fail(b.head, "remove one of the two", "bucket does not work with a witness block, which selects the mode lease")
+		l.Fail(b.head, "remove one of the two blocks",
+			"a bucket block does not work with a witness block, because the witness block selects mode lease")
 	case l.cfg.Fencing.Gate == GateLifetime:
-		l.Fail(b.head, "write gate on, with nf_tables in the kernel",
-			"bucket does not work with gate lifetime, because a VIP would expire too late for the bucket's timing")
+		l.Fail(b.head, "set gate on in the fencing block, which requires nf_tables in the kernel",
+			`a bucket block does not work with "gate lifetime", because the kernel would remove an expired VIP too late`)
 	case len(c.Nodes) != 2 || len(c.Witnesses) > 0:
-		l.Advise(b.head, "remove the bucket block", "the bucket has no vote, because a bucket is only used with two nodes and no witness")
+		l.Advise(b.head, "remove the bucket block",
+			"the bucket block has no effect, because an object store only votes in a cluster of two nodes without a witness")
 	}
 }

@@ -29,7 +29,8 @@ func (l *loader) readDBus(n *syntax.Node) bool {
 		if w := n.Args()[0]; busName.MatchString(w.Text) && len(w.Text) < 256 {
 			d.Service = w.Text
 		} else {
-			l.Advise(w, "write words separated by dots, for instance "+BusService+".blue", "dbus_service_name %s is not a valid D-Bus name: it is ignored", quote(w.Text))
+			l.Advise(w, "use words separated by dots, for example "+BusService+".blue",
+				"dbus_service_name %s is not a valid D-Bus name: it is ignored", quote(w.Text))
 		}
 	case "dbus_no_interface_name":
 		d.NoInterface = n.Args()[0].Text

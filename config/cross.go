@@ -49,8 +49,10 @@ func (l *loader) crossStatic() {
 				}
 				a.Unheld = true
 				f := Finding{
-					Pos: a.Pos, Width: len(addr.String()), Severity: Error, Remedy: "remove one of the two",
-					Text: fmt.Sprintf("%s is also in static_ipaddress, on %s: this host would have it while another node holds it", addr, a.Interface),
+					Pos: a.Pos, Width: len(addr.String()), Severity: Error,
+					Remedy: "remove the address from static_ipaddress or from the instance",
+					Text: fmt.Sprintf("%s is also in static_ipaddress, on %s: "+
+						"this host would keep the address even while another node holds the VIP", addr, a.Interface),
 				}
 				if l.Report.Add(f); l.cfg.Permits() {
 					l.refuse(f)
@@ -148,7 +150,7 @@ func (l *loader) crossMembers() {
 				if m.Addr == a.Prefix.Addr() {
 					f := Finding{
 						Pos: a.Pos, Width: len(m.Addr.String()), Severity: Error, Remedy: "give the node a different address in the " +
-							"cluster block, or remove this one",
+							"cluster block, or remove this VIP",
 						Text: fmt.Sprintf("%s is the address of %s in the cluster block: that member would be unreachable whenever "+
 							"another node holds this VIP", m.Addr, m.Name),
 					}
@@ -171,8 +173,9 @@ func (l *loader) crossVRIDs() {
 	for i, d := range l.drafts {
 		at := router{d.Interface, d.VRID, d.family.Is6()}
 		if o := slices.IndexFunc(before[at], func(o *draft) bool { return sameAudience(d, o) }); o >= 0 {
-			l.Fail(d.vrid, "give each instance on an interface its own number, the same on all nodes",
-				"virtual_router_id %d is used twice on %s: %s already has it", d.VRID, d.Interface, quote(before[at][o].Name))
+			l.Fail(d.vrid, "give each instance on the interface a different virtual_router_id, and use the same numbers on all nodes",
+				"virtual_router_id %d is used twice on %s: the instance %s already uses it", d.VRID, d.Interface,
+				quote(before[at][o].Name))
 			l.cfg.Instances[i].VRID = 0 // not this one's: see complete
 		}
 		if d.VRID != 0 {
@@ -236,20 +239,22 @@ func (l *loader) crossClaims() {
 		}
 	}
 	if len(names) > quorumClaims && l.cfg.Permits() && l.cfg.Witness == nil {
-		l.Advise(names[quorumClaims], "add a witness block, with which one renewal serves all VIPs, or put instances that may move together into a vrrp_sync_group",
-			"mode quorum renews each resource group separately: with more than %d groups, renewals may be too late, leaving no node "+
-				"with the VIPs", quorumClaims)
+		l.Advise(names[quorumClaims], "add a witness block, so that one lease renewal covers all VIPs, "+
+			"or combine instances that can fail over together in a vrrp_sync_group",
+			"in mode quorum, the permission for each resource group is renewed separately: with more than %d groups, "+
+				"renewals may be too late, leaving no node with the VIPs", quorumClaims)
 	}
 	for i, name := range names {
-		f := Finding{Pos: name.Pos, Width: 1, Severity: Error, Remedy: "rename it, on all nodes"}
+		f := Finding{Pos: name.Pos, Width: 1, Severity: Error, Remedy: "use a shorter name on all nodes"}
 		switch {
 		case i == arbiter.MaxClaims:
 			f.Text = fmt.Sprintf("a cluster can have at most %d resource groups, and this one exceeds the limit", arbiter.MaxClaims)
-			f.Remedy = "put instances that may move together into a vrrp_sync_group"
+			f.Remedy = "combine instances that can fail over together in a vrrp_sync_group"
 		case len(name.Text) > arbiter.MaxClaimName:
 			f.Text = fmt.Sprintf("this name is %d bytes long, but the limit in a cluster is %d", len(name.Text), arbiter.MaxClaimName)
 		case !utf8.ValidString(name.Text):
-			f.Text, f.Remedy = "this name is not in UTF-8, which a cluster needs", "rename it, or convert the file with iconv, on all nodes"
+			f.Text, f.Remedy = "this name is not in UTF-8, but names in a cluster must be",
+				"on all nodes, change the name or convert the file to UTF-8 with iconv"
 		default:
 			continue
 		}
@@ -280,7 +285,7 @@ func (l *loader) crossPorts() {
 	}
 	f := Finding{
 		Pos: api.Pos, Width: len("api"), Severity: Error,
-		Text:   fmt.Sprintf("the API and %s have the same port %d", other, api.Listen.Port()),
+		Text:   fmt.Sprintf("the API and %s are both configured to use the same port %d", other, api.Listen.Port()),
 		Remedy: "set listen to a different port",
 	}
 	l.Report.Add(f)

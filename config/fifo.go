@@ -71,13 +71,13 @@ func (l *loader) namedPipe(n *syntax.Node, to *FIFO) {
 		l.Warn(path, "remove one of the two", "%s is given twice: %s is used", n.Keyword(), to.Path)
 		return
 	case !strings.HasPrefix(path.Text, "/"):
-		l.Advise(path, "write its full path",
+		l.Advise(path, "use the full path",
 			"%s %s: a relative path depends on where the daemon was started, so no FIFO is used", n.Keyword(), quote(path.Text))
 		return
 	}
 	to.Path, to.Pos = args[0].Text, args[0].Pos
 	if len(args) > 1 {
-		to.User, _ = l.User(args[1:], "the pipe is created for the daemon's user")
+		to.User, _ = l.User(args[1:], "the FIFO is created with the daemon's user as its owner instead")
 	}
 }
 
@@ -87,7 +87,7 @@ func (l *loader) finishFIFOs() {
 		at, keyword := r.script.Head(), r.script.Keyword()
 		switch {
 		case r.of.Path == "":
-			l.Advise(at, "write "+strings.TrimSuffix(keyword, "_script")+" and the path of a pipe",
+			l.Advise(at, "set "+strings.TrimSuffix(keyword, "_script")+" to the path of a FIFO",
 				"%s has no FIFO to read from, so the script is not started", keyword)
 		case len(r.of.Script.Args) > 0:
 			l.Warn(at, "remove one of the two", "%s is given twice: %s is used", keyword, r.of.Script)

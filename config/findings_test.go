@@ -219,8 +219,8 @@ func TestAnUnfinishedFile(t *testing.T) {
 	for text, want := range map[string]string{ // the beginning of the error; empty: none
 		instance:                               "",
 		instance + "}\n":                       "",
-		strings.TrimSuffix(instance, "}\n"):    `x.conf:1:1: } is missing: the block "vrrp_instance V" is open`,
-		strings.TrimSuffix(instance, "}\n}\n"): "x.conf:1:1: 2 } are missing",
+		strings.TrimSuffix(instance, "}\n"):    `x.conf:1:1: } is missing: the block "vrrp_instance V" is still open`,
+		strings.TrimSuffix(instance, "}\n}\n"): "x.conf:1:1: 2 closing braces are missing",
 	} {
 		cfg, report, out := check(t, text)
 		if err := cfg.Whole(); want == "" && err != nil || want != "" && (err == nil || !strings.HasPrefix(strings.TrimPrefix(err.Error(), "/"), want)) || report.HasErrors() {
@@ -237,7 +237,7 @@ func TestUnits(t *testing.T) {
 		t.Errorf("%+v\n%s", cfg.Witness.Timing, out)
 	}
 	if _, _, out := check(t, "vrrp_instance V {\ninterface eth0\nvirtual_router_id 5\nversion 3\nadvert_int 50ms\nvirtual_ipaddress "+
-		"{\n10.0.0.3\n}\n}\n"); !strings.Contains(out, "remedy: write 0.05 (the value is in seconds)") {
+		"{\n10.0.0.3\n}\n}\n"); !strings.Contains(out, "remedy: change it to 0.05 (the value is in seconds)") {
 		t.Error(out)
 	}
 }
@@ -252,26 +252,36 @@ func TestWhatRunsHasNoError(t *testing.T) {
 		server = "virtual_server 10.0.0.3 80 {\nlb_algo rr\nlb_kind DR\nprotocol TCP\nreal_server 10.0.0.4 80 {\n%s\n}\n}\n"
 	)
 	for name, tt := range map[string]struct{ text, want string }{ // part of the only warning; empty: none
-		"a refresh of four hours":                                    {fmt.Sprintf(instance, "garp_master_refresh 14400"), ""},
-		"an address without a route":                                 {fmt.Sprintf(instance, "virtual_ipaddress_excluded {\n10.0.0.7/32 noprefixroute\n}"), ""},
-		"an address that should have none":                           {fmt.Sprintf(instance, "virtual_ipaddress_excluded {\n10.0.0.7/24 noprefixroute\n}"), "remedy: write 10.0.0.7/32, which"},
-		"an option of ip":                                            {fmt.Sprintf(instance, "virtual_ipaddress_excluded {\nfd00::7 nodad\n}"), "remedy: remove it\n"},
-		"a fault that cannot occur":                                  {fmt.Sprintf(instance, "unicast_fault_no_peer\nunicast_peer {\n10.0.0.2\n}"), ""},
-		"one that can":                                               {fmt.Sprintf(instance, "unicast_fault_no_peer"), "unicast_fault_no_peer has no effect"},
-		"several keywords of one feature":                            {"global_defs {\nenable_snmp_vrrp\nenable_traps\nsnmp_socket x\n}\n", "enable_snmp_vrrp, enable_traps, snmp_socket have no effect"},
-		"a tunnel in place of a method":                              {fmt.Sprintf(server, "lvs_method GRE"), "remedy: write TUN type gre\n"},
-		"a flag with a 1":                                            {fmt.Sprintf(instance, "nopreempt 1"), ""},
-		"an interface in place of all":                               {fmt.Sprintf(instance, "garp_extra_if eth1 100"), `garp_extra_if "eth1" is not a number: it is ignored`},
-		"a weight that counts for no server":                         {strings.Replace(fmt.Sprintf(server, ""), "lb_algo", "weight 0\nlb_algo", 1), "weight 0 is not between 1 and"},
-		"a peer with a prefix length":                                {fmt.Sprintf(instance, "unicast_peer {\n10.0.0.2/24\n}"), ""},
-		"interfaces that come later":                                 {"global_defs {\ndynamic_interfaces\nenable_script_security\n}\n" + fmt.Sprintf(instance, "preempt"), ""},
-		"an instance of scripts":                                     {"vrrp_instance V {\ninterface eth0\nvirtual_router_id 5\nnotify_master /bin/true\n}\n", ""},
-		"a mark of both families":                                    {"virtual_server fwmark 80 {\nlb_kind DR\nreal_server 10.0.0.4 80 {\n}\n}\nvirtual_server fwmark 80 {\nlb_kind DR\nip_family inet6\nreal_server fd00::4 80 {\n}\n}\n", ""},
-		"a usual word for another":                                   {fmt.Sprintf(instance, "notify_primary /bin/true"), `did you mean "notify_master"?`},
-		"a keyword of the block around":                              {fmt.Sprintf(server, "TCP_CHECK {\nweight 1\n}"), "remedy: it belongs in real_server\n"},
-		"one of the block around that":                               {fmt.Sprintf(server, "persistence_timeout 60"), "remedy: it belongs in virtual_server\n"},
-		"a keyword of another checker":                               {fmt.Sprintf(server, "TCP_CHECK {\nnb_get_retry 3\n}"), `did you mean "retry"?`},
-		"a keyword that only has a home where nothing has an effect": {fmt.Sprintf(instance, "garp_interval 1"), "remedy: write vrrp_garp_interval in global_defs\n"},
+		"a refresh of four hours":    {fmt.Sprintf(instance, "garp_master_refresh 14400"), ""},
+		"an address without a route": {fmt.Sprintf(instance, "virtual_ipaddress_excluded {\n10.0.0.7/32 noprefixroute\n}"), ""},
+		"an address that should have none": {fmt.Sprintf(instance, "virtual_ipaddress_excluded "+
+			"{\n10.0.0.7/24 noprefixroute\n}"), "remedy: use 10.0.0.7/32, which"},
+		"an option of ip": {fmt.Sprintf(instance, "virtual_ipaddress_excluded "+
+			"{\nfd00::7 nodad\n}"), "remedy: remove the option\n"},
+		"a fault that cannot occur": {fmt.Sprintf(instance, "unicast_fault_no_peer\nunicast_peer {\n10.0.0.2\n}"), ""},
+		"one that can":              {fmt.Sprintf(instance, "unicast_fault_no_peer"), "unicast_fault_no_peer has no effect"},
+		"several keywords of one feature": {"global_defs {\nenable_snmp_vrrp\nenable_traps\nsnmp_socket x\n}\n",
+			"enable_snmp_vrrp, enable_traps, snmp_socket have no effect"},
+		"a tunnel in place of a method": {fmt.Sprintf(server, "lvs_method GRE"),
+			"remedy: use TUN type gre\n"},
+		"a flag with a 1": {fmt.Sprintf(instance, "nopreempt 1"), ""},
+		"an interface in place of all": {fmt.Sprintf(instance, "garp_extra_if eth1 100"),
+			`garp_extra_if "eth1" is not a number: it is ignored`},
+		"a weight that counts for no server": {strings.Replace(fmt.Sprintf(server, ""), "lb_algo", "weight 0\nlb_algo", 1),
+			"weight 0 is not between 1 and"},
+		"a peer with a prefix length": {fmt.Sprintf(instance, "unicast_peer {\n10.0.0.2/24\n}"), ""},
+		"interfaces that come later": {"global_defs {\ndynamic_interfaces\nenable_script_security\n}\n" +
+			fmt.Sprintf(instance, "preempt"), ""},
+		"an instance of scripts": {"vrrp_instance V {\ninterface eth0\nvirtual_router_id 5\nnotify_master /bin/true\n}\n",
+			""},
+		"a mark of both families": {"virtual_server fwmark 80 {\nlb_kind DR\nreal_server 10.0.0.4 80 " +
+			"{\n}\n}\nvirtual_server fwmark 80 {\nlb_kind DR\nip_family inet6\nreal_server fd00::4 80 {\n}\n}\n", ""},
+		"a usual word for another":      {fmt.Sprintf(instance, "notify_primary /bin/true"), `did you mean "notify_master"?`},
+		"a keyword of the block around": {fmt.Sprintf(server, "TCP_CHECK {\nweight 1\n}"), "remedy: it belongs in real_server\n"},
+		"one of the block around that":  {fmt.Sprintf(server, "persistence_timeout 60"), "remedy: it belongs in virtual_server\n"},
+		"a keyword of another checker":  {fmt.Sprintf(server, "TCP_CHECK {\nnb_get_retry 3\n}"), `did you mean "retry"?`},
+		"a keyword that only has a home where nothing has an effect": {fmt.Sprintf(instance, "garp_interval 1"),
+			"remedy: use vrrp_garp_interval in global_defs\n"},
 		"an equals sign": {
 			fmt.Sprintf(instance, "priority = 150"),
 			"remove the equals sign: priority 150",
@@ -279,7 +289,7 @@ func TestWhatRunsHasNoError(t *testing.T) {
 		"a comment of another language": {"// a pair\n" + fmt.Sprintf(instance, ""), "begin a comment with #"},
 		"a network mask": {
 			fmt.Sprintf(instance, "virtual_ipaddress_excluded {\n10.0.0.7 netmask 255.255.255.0\n}"),
-			"write the prefix length: 10.0.0.7/24",
+			"use a prefix length instead: 10.0.0.7/24",
 		},
 		"a port behind a colon": {
 			"global_defs {\nsmtp_server 10.0.0.9:587\n}\n",
@@ -294,13 +304,13 @@ func TestWhatRunsHasNoError(t *testing.T) {
 			"virtual_ipaddress_excluded {\n10.0.0.7 metric 5\n}"), `option "metric"`},
 		"a member outside of its list": {
 			fmt.Sprintf(instance, "") + "vrrp_sync_group G {\nV\n}\n",
-			"write the names of the instances in group",
+			"list the names of the instances in group",
 		},
 		"a misspelled password": {fmt.Sprintf(instance,
 			"authentication {\nauth_type PASS\nauth_password x\n}"), `did you mean "auth_pass"?`},
 		"an unknown option of a peer": {
 			fmt.Sprintf(instance, "unicast_peer {\n10.0.0.2 port 5\n}"),
-			`takes no "port"`,
+			`unknown option "port" in unicast_peer`,
 		},
 		"a no-break space before a keyword without addresses": {fmt.Sprintf(instance, "\u00a0priority\u00a050"), "no-break space"},
 		"a long command": {fmt.Sprintf(instance, `notify_master "/bin/true`+strings.Repeat(" x",
@@ -308,11 +318,11 @@ func TestWhatRunsHasNoError(t *testing.T) {
 		"a long comment":                     {fmt.Sprintf(instance, "#"+strings.Repeat(" x", 600)), ""},
 		"a byte order mark before a comment": {"\ufeff# a pair\n" + fmt.Sprintf(instance, ""), ""},
 		"a network mask without a keyword": {fmt.Sprintf(instance,
-			"virtual_ipaddress_excluded {\n10.0.0.7 255.255.255.0\n}"), "write the prefix length: 10.0.0.7/24"},
+			"virtual_ipaddress_excluded {\n10.0.0.7 255.255.255.0\n}"), "use a prefix length instead: 10.0.0.7/24"},
 		"a network mask of IPv6": {fmt.Sprintf(instance,
-			"virtual_ipaddress_excluded {\nfd00::7 ffff:ffff::\n}"), "write the prefix length: fd00::7/32"},
+			"virtual_ipaddress_excluded {\nfd00::7 ffff:ffff::\n}"), "use a prefix length instead: fd00::7/32"},
 		"a broadcast address without a keyword": {fmt.Sprintf(instance,
-			"virtual_ipaddress_excluded {\n10.0.0.7/24 10.0.0.255\n}"), "write brd 10.0.0.255"},
+			"virtual_ipaddress_excluded {\n10.0.0.7/24 10.0.0.255\n}"), "change it to brd 10.0.0.255"},
 		"a digest that is none": {fmt.Sprintf(server,
 			"HTTP_GET {\nurl {\npath /\ndigest 123\n}\n}"), "it is ignored, and any page content passes"},
 		"two digests": {fmt.Sprintf(server, "HTTP_GET {\nurl {\npath /\ndigest "+strings.Repeat("0",
@@ -328,7 +338,7 @@ func TestWhatRunsHasNoError(t *testing.T) {
 		"how a sorry server that comes later is reached": {
 			strings.Replace(fmt.Sprintf(server, ""), "protocol TCP",
 				"protocol TCP\nsorry_server_lvs_method NAT\nsorry_server 10.0.0.9 80", 1),
-			"sorry_server_lvs_method without a sorry_server before it",
+			"sorry_server_lvs_method is ignored, because there is no sorry_server before it",
 		},
 		"two statements in one line": {
 			fmt.Sprintf(instance, "priority 140 advert_int 3"),
@@ -344,15 +354,15 @@ func TestWhatRunsHasNoError(t *testing.T) {
 		},
 		"two peers in one line": {
 			fmt.Sprintf(instance, "unicast_peer {\n10.0.0.2 10.0.0.4\n}"),
-			"solovip reads it as intended",
+			"solovip uses both",
 		},
 		"a peer before its block": {
 			fmt.Sprintf(instance, "unicast_peer 10.0.0.2 {\n10.0.0.4\n}"),
-			`"10.0.0.2" is outside the block`,
+			`"10.0.0.2" is outside the braces of unicast_peer`,
 		},
 		"the only peer before its block": {
 			fmt.Sprintf(instance, "unicast_peer 10.0.0.2 {\n}"),
-			"unicast without a peer",
+			"unicast is configured without a peer",
 		},
 		"peers outside": {
 			fmt.Sprintf(instance, "") + "unicast_peer {\n10.0.0.2\n}\n",
@@ -371,12 +381,12 @@ func TestWhatRunsHasNoError(t *testing.T) {
 		},
 		"the last brace is missing": {strings.TrimSuffix(fmt.Sprintf(instance, ""), "}\n"), "} is missing"},
 		"the last two braces are missing": {"vrrp_instance V {\ninterface eth0\nvirtual_router_id " +
-			"5\nvirtual_ipaddress {\n10.0.0.3\n", "2 } are missing"},
+			"5\nvirtual_ipaddress {\n10.0.0.3\n", "2 closing braces are missing"},
 		"a brace is missing before a block without addresses": {fmt.Sprintf(instance,
 			"authentication {\nauth_type PASS\nauth_pass x\ntrack_interface {\neth1\n}"), "} is missing before"},
 		"a brace is missing, and no block follows": {fmt.Sprintf(instance,
 			"virtual_ipaddress_excluded {\n10.0.0.9\nunicast_ttl 7"), "} is missing before"},
-		"braces without a keyword":    {"{\n" + fmt.Sprintf(instance, "") + "}\n", "{ without a keyword"},
+		"braces without a keyword":    {"{\n" + fmt.Sprintf(instance, "") + "}\n", "this { has no keyword"},
 		"an unknown block around all": {"all {\n" + fmt.Sprintf(instance, "") + "}\n", `"all" outside of blocks`},
 		"a block outside": {
 			"track_interface {\neth0\n}\n" + fmt.Sprintf(instance, ""),
@@ -396,13 +406,13 @@ func TestWhatRunsHasNoError(t *testing.T) {
 			"include y.conf\ninclude y*.conf\n" + fmt.Sprintf(instance, ""),
 			"y.conf is read twice",
 		},
-		"an open quote, a script":        {fmt.Sprintf(instance, `notify_master "/bin/true`), "it is ignored"},
+		"an open quote, a script":        {fmt.Sprintf(instance, `notify_master "/bin/true`), "the command is ignored"},
 		"an open quote behind the value": {fmt.Sprintf(instance, `priority 50 "x`), "this text is ignored"},
 		"a quote too many":               {fmt.Sprintf(instance, "notify_master /bin/true\"\npriority 50\""), ""},
 		"two instances of a group that are in another": {twoInstances + "vrrp_sync_group G {\ngroup " +
 			"{\nV\nW\n}\n}\nvrrp_sync_group H {\ngroup {\nV\nW\n}\n}\n", `not added to "H": "V", "W"`},
 		"a mapped address of a virtual server": {strings.Replace(fmt.Sprintf(server, ""), "virtual_server ",
-			"virtual_server ::ffff:", 1), "write 10.0.0"},
+			"virtual_server ::ffff:", 1), "use 10.0.0"},
 		"a payload that is not hexadecimal": {strings.Replace(fmt.Sprintf(server, "UDP_CHECK {\npayload hello\n}"),
 			"TCP", "UDP", 1), `payload "hello" is not hexadecimal: it is ignored`},
 		"a reply that is not hexadecimal": {strings.Replace(fmt.Sprintf(server,
@@ -430,7 +440,7 @@ func TestWhatRunsHasNoError(t *testing.T) {
 		"the default of what has no effect": {"global_defs {\njson_version 1\n}\n", ""},
 		"another value of it": {
 			"global_defs {\njson_version 2\n}\n",
-			"json_version has no effect: json_dump_file has the format of version 1",
+			"json_version has no effect: json_dump_file is always written in the format of version 1",
 		},
 		"what is not needed here": {"global_defs {\nnftables_ipvs\nnftables_ipvs_start_fwmark " +
 			"1000\n}\n" + fmt.Sprintf(instance, "timer_expired_backup"), ""},
@@ -474,7 +484,7 @@ func TestLostIsAnError(t *testing.T) {
 		},
 		"addresses outside": {
 			fmt.Sprintf(first, "") + "virtual_ipaddress {\n10.0.0.9\n}\n",
-			"drops its whole content",
+			"drops the whole block",
 		},
 		"what belongs in a cluster is outside":    {fmt.Sprintf(first, "") + "node c 10.0.0.13\n", `unknown keyword "node"`},
 		"an instance twice, with another address": {fmt.Sprintf(first, "") + strings.Replace(second, "W", "V", 1), "drops the second one"},
@@ -507,7 +517,7 @@ func TestLostIsAnError(t *testing.T) {
 			"virtual_ipaddress_excluded {\n$VIP/24\n}"), "write ${VIP}"},
 		"the address of a template": {
 			fmt.Sprintf(first, "virtual_ipaddress_excluded {\nVIP_GOES_HERE\n}"),
-			"write ADDRESS/PREFIX",
+			"use the form ADDRESS/PREFIX",
 		},
 		"a file that includes itself": {second + "include *.conf\n", "the file includes itself"},
 	} {
@@ -533,7 +543,7 @@ func TestWhatTheKernelRefuses(t *testing.T) {
 		instance("interface eth0", "fd00::3\nff02::3"):                                      "error: ff02::3 cannot be assigned",
 		instance("interface eth0", "::"):                                                    "error: :: cannot be assigned",
 		instance("interface eth0",
-			"10.0.0.3/24 dev lo"): "warning: on lo, the whole network 10.0.0.0/24 becomes local",
+			"10.0.0.3/24 dev lo"): "warning: an address on lo makes the whole network 10.0.0.0/24 local",
 	} {
 		cfg, _, out := check(t, text)
 		for i := range cfg.Instances {

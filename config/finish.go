@@ -42,7 +42,8 @@ func (l *loader) finishInstances() {
 // finishElection resolves state, priority and preemption.
 func (l *loader) finishElection(d *draft) {
 	if d.vrid.Pos.IsZero() {
-		l.Fail(d.name, "write virtual_router_id and a number from 1 to 255, the same on all nodes", "vrrp_instance %s has no virtual_router_id: keepalived drops it", quote(d.Name))
+		l.Fail(d.name, "set virtual_router_id to a number from 1 to 255, the same on all nodes",
+			"vrrp_instance %s has no virtual_router_id: keepalived drops it", quote(d.Name))
 	}
 	switch {
 	case !d.priority.Pos.IsZero():
@@ -51,17 +52,18 @@ func (l *loader) finishElection(d *draft) {
 		}
 	case d.State == "MASTER":
 		d.Priority = 255
-		l.Advise(d.state, "write a priority", "state MASTER without a priority: keepalived makes the instance the address owner, with priority 255")
+		l.Advise(d.state, "set a priority",
+			"state MASTER without a priority makes the instance the address owner, with priority 255, as in keepalived")
 	default:
 		d.Priority = 100
 	}
 	if d.NoPreempt && d.State == "MASTER" && d.Priority != 255 {
 		d.NoPreempt = false
-		l.Warn(d.noPre, "write state BACKUP on all nodes", "nopreempt does not work with state MASTER: it is ignored")
+		l.Warn(d.noPre, "use state BACKUP on all nodes", "nopreempt does not work with state MASTER, so nopreempt is ignored")
 	}
 	if d.NoPreempt && d.Priority == 255 {
 		d.NoPreempt = false
-		l.Warn(d.noPre, "remove it, or lower the priority", "nopreempt does not work with priority 255: it is ignored")
+		l.Warn(d.noPre, "remove nopreempt, or lower the priority", "nopreempt does not work with priority 255, so nopreempt is ignored")
 	}
 	if d.PreemptDelay > 0 {
 		why := ""
@@ -73,7 +75,7 @@ func (l *loader) finishElection(d *draft) {
 		}
 		if why != "" {
 			d.PreemptDelay = 0
-			l.Warn(d.delay, "remove one of the two", "preempt_delay does not work with %s: it is ignored", why)
+			l.Warn(d.delay, "remove one of the two", "preempt_delay does not work with %s, so preempt_delay is ignored", why)
 		}
 	}
 }
@@ -90,14 +92,14 @@ func (l *loader) finishVersion(d *draft) {
 	if given := d.AdvertInt; d.Version == 2 {
 		d.AdvertInt = max(given.Round(time.Second), time.Second)
 		if d.AdvertInt != given {
-			l.Warn(d.advert, "write whole seconds, or version 3",
-				"version 2 only supports whole seconds: advert_int %s is used", reading.InSeconds(d.AdvertInt))
+			l.Warn(d.advert, "use whole seconds, or switch to VRRP version 3",
+				"VRRP version 2 only supports whole seconds: advert_int %s is used", reading.InSeconds(d.AdvertInt))
 		}
 	} else {
 		d.AdvertInt = min(given.Round(10*time.Millisecond), maxAdvertV3)
 		if d.AdvertInt != given {
-			l.Warn(d.advert, "write hundredths of a second, 40.95 at most",
-				"version 3 only supports hundredths of a second, up to 40.95 seconds: advert_int %s is used",
+			l.Warn(d.advert, "use a multiple of 0.01, up to 40.95",
+				"VRRP version 3 only supports hundredths of a second, up to 40.95 seconds: advert_int %s is used",
 				reading.InSeconds(d.AdvertInt))
 		}
 	}
@@ -109,7 +111,7 @@ func (l *loader) finishVersion(d *draft) {
 		d.AuthPass, d.AuthAH = "", false
 	case (d.authPass || d.AuthAH) && d.AuthPass == "":
 		d.AuthAH = false
-		l.Warn(d.auth, "write auth_pass and up to 8 characters", "authentication without a password: the block is ignored")
+		l.Warn(d.auth, "set auth_pass to at most 8 characters", "the authentication block has no password, so the block is ignored")
 	case d.family.Is6() && d.AuthAH:
 		l.Advise(d.auth, "remove the block", "auth_type AH does not work over IPv6: the block is ignored, as in keepalived")
 		d.AuthPass, d.AuthAH = "", false
@@ -118,7 +120,7 @@ func (l *loader) finishVersion(d *draft) {
 			"VRRP version 2 over IPv6 cannot carry a password: keepalived nodes would reject each other's adverts, and all of them "+
 				"would hold the addresses")
 	case !d.authPass && !d.AuthAH && d.AuthPass != "":
-		l.Advise(d.auth, "write auth_type PASS", "auth_pass without auth_type PASS: adverts have no authentication")
+		l.Advise(d.auth, "add auth_type PASS", "auth_pass is set without auth_type PASS, so adverts have no authentication")
 		d.AuthPass = ""
 	}
 }
@@ -143,14 +145,16 @@ func (l *loader) finishTransport(d *draft) {
 			"vrrp_instance %s has link-local addresses and no interface: keepalived drops it", quote(d.Name))
 	}
 	if len(d.UnicastPeers) == 0 && !d.unicast.Pos.IsZero() {
-		l.Warn(d.unicast, "write unicast_peer { ... } with the address of each other node", "unicast without a peer: adverts are sent by multicast")
+		l.Warn(d.unicast, "list the addresses of the other nodes in unicast_peer { ... }",
+			"unicast is configured without a peer, so adverts are sent by multicast")
 		if !d.McastSrc.IsValid() {
 			d.McastSrc = d.UnicastSrc
 		}
 		d.UnicastSrc = netip.Addr{}
 	}
 	if d.UnicastSrc.IsValid() && slices.Contains(d.UnicastPeers, d.UnicastSrc) {
-		l.Advise(d.unicast, "write the other nodes' addresses in unicast_peer, and this one's in unicast_src_ip", "%s is both the source of adverts and a peer: the node would receive its own adverts", d.UnicastSrc)
+		l.Advise(d.unicast, "list only the other nodes' addresses in unicast_peer, and put this node's address in unicast_src_ip",
+			"%s is both the source of adverts and a peer: the node would receive its own adverts", d.UnicastSrc)
 	}
 	if len(d.UnicastPeers) > 0 && !d.UnicastSrc.IsValid() {
 		d.UnicastSrc = d.McastSrc
@@ -160,7 +164,8 @@ func (l *loader) finishTransport(d *draft) {
 		group = l.cfg.Global.McastGroup6
 	}
 	if d.McastGroup.IsValid() && d.McastGroup.Is6() != group.Is6() {
-		l.Warn(d.name, "write a group of the same family as the addresses", "mcast_dst_ip %s is not of the same family as the addresses: %s is used", d.McastGroup, group)
+		l.Warn(d.name, "use a multicast address of the same family as the VIPs",
+			"mcast_dst_ip %s is not of the same address family as the VIPs: %s is used", d.McastGroup, group)
 		d.McastGroup = group
 	}
 	if !d.McastGroup.IsValid() {
@@ -201,6 +206,7 @@ func (l *loader) finishAddresses(d *draft) {
 		d.Addresses = d.Addresses[:most:most]
 	}
 	if len(d.Addresses)+len(d.Excluded) == 0 && !d.noVIP && d.Notify.none() {
-		l.Warn(d.name, "write virtual_ipaddress { ... }, or no_virtual_ipaddress", "vrrp_instance %s has no virtual address", quote(d.Name))
+		l.Warn(d.name, "add virtual_ipaddress { ... }, or add no_virtual_ipaddress if this is intended",
+			"vrrp_instance %s has no virtual address", quote(d.Name))
 	}
 }

@@ -71,11 +71,11 @@ func (l *loader) readGlobal(block *syntax.Node) {
 				g.DelayAfterBoot = d
 			}
 		case "vrrp_garp_interval":
-			if d, ok := l.Seconds(Warning, n.Keyword(), w, 0, maxGARPDelay, "there is no interval"); ok {
+			if d, ok := l.Seconds(Warning, n.Keyword(), w, 0, maxGARPDelay, "the packets are sent without a pause"); ok {
 				l.garp.interval = d
 			}
 		case "vrrp_gna_interval":
-			if d, ok := l.Seconds(Warning, n.Keyword(), w, 0, maxGARPDelay, "there is no interval"); ok {
+			if d, ok := l.Seconds(Warning, n.Keyword(), w, 0, maxGARPDelay, "the packets are sent without a pause"); ok {
 				l.garp.naInterval = d
 			}
 		case "vrrp_min_garp":
@@ -110,9 +110,10 @@ func (l *loader) mcastGroup(n *syntax.Node, to *netip.Addr, v6 bool) {
 	a, err := netip.ParseAddr(w.Text)
 	switch {
 	case err != nil || a.Is6() != v6 || a.Zone() != "":
-		l.Warn(w, "write a multicast address, for instance "+to.String(), "%s %s is not an address: %s is used", n.Keyword(), quote(w.Text), to)
+		l.Warn(w, "use a multicast address, for example "+to.String(),
+			"%s %s is not an address: %s is used", n.Keyword(), quote(w.Text), to)
 	case !a.IsMulticast():
-		l.Warn(w, "write a multicast address, for instance "+to.String(), "%s %s is not a multicast address: %s is used", n.Keyword(), a, to)
+		l.Warn(w, "use a multicast address, for example "+to.String(), "%s %s is not a multicast address: %s is used", n.Keyword(), a, to)
 	default:
 		*to = a
 	}
@@ -134,7 +135,7 @@ func (l *loader) readGARP(g *garp, n *syntax.Node, keyword string) {
 			return
 		}
 		if v < least {
-			l.Warn(w, "write a number greater than 0", "%s must be greater than 0: 1 is used", n.Keyword())
+			l.Warn(w, "use a number greater than 0", "%s must be greater than 0: 1 is used", n.Keyword())
 			v = least
 		}
 		*to = &v

@@ -29,8 +29,8 @@ func (l *loader) check(nodes []*syntax.Node, section string, supported bool) {
 			return
 		}
 		if len(n.Words) == 0 {
-			l.Add(l.lost(section, nodes[i+1:]), n.Head(), "write the keyword that the block belongs to, or remove { and its }",
-				"{ without a keyword before it: keepalived ignores it%s", closes(section))
+			l.Add(l.lost(section, nodes[i+1:]), n.Head(), "add the keyword of the block before the {, or remove the { and its }",
+				"this { has no keyword before it: keepalived ignores the {%s", closes(section))
 			l.Bad[n], l.Through[n] = true, true
 			l.check(n.Children, section, supported)
 			continue
@@ -93,7 +93,8 @@ func (l *loader) checkEntries(entries []*syntax.Node, r row, section string, aft
 			if c.Open.Line != at.Pos.Line {
 				at = syntax.Word{Pos: c.Open, Width: 1}
 			}
-			l.Add(sev, at, "close the block before it, or remove the {", "%s can only contain entries, not a nested block", r.keyword)
+			l.Add(sev, at, "add the missing } above this line, or remove the {",
+				"%s can only contain entries, not a nested block", r.keyword)
 			l.Bad[c] = len(c.Words) > 0 && !isAddress(c.Words[0].Text) // the address is held all the same
 		}
 		switch {
@@ -105,7 +106,8 @@ func (l *loader) checkEntries(entries []*syntax.Node, r row, section string, aft
 				"%s does not start a comment in this file: keepalived reads the line as an entry of %s", quote(c.Keyword()), r.keyword)
 			l.Bad[c] = true
 		case strings.HasPrefix(r.keyword, "track_") && isAddress(c.Keyword()): // the } of the addresses may be missing above
-			l.Fail(c.Head(), "write it in virtual_ipaddress { ... }", "%s is in %s: this node does not hold the address", quote(c.Keyword()), r.keyword)
+			l.Fail(c.Head(), "move the address into virtual_ipaddress { ... }",
+				"%s is listed in %s, so this node does not use it as a VIP", quote(c.Keyword()), r.keyword)
 			l.Bad[c] = true
 		case !l.checkQuote(c, unknownRow(), r.keyword):
 			l.Bad[c] = true
@@ -154,7 +156,7 @@ func closes(section string) string {
 	if section == "root" {
 		return ""
 	}
-	return ", and its } closes the surrounding block"
+	return ", and the matching } closes the surrounding block too early"
 }
 
 // checkQuote checks that the last word of a statement has its closing quote. Without it, keepalived ignores the word.
@@ -174,9 +176,9 @@ func (l *loader) checkQuote(n *syntax.Node, r row, section string) bool {
 	case n.Block && !harmless(r.keyword):
 		fail, effect = true, "the block"
 	case r.args == "1" && i == 1:
-		fail, effect = true, "the value, and exits because of this"
+		fail, effect = true, "the value and then exits"
 	}
-	const remedy = `write the closing "`
+	const remedy = `add the closing "`
 	if fail { // the daemon does not start, so the word is kept to avoid further findings
 		l.Fail(w, remedy, "a double quote is not closed%s", inKeepalived(section, r, ": keepalived drops "+effect))
 		return true
@@ -191,14 +193,15 @@ func (l *loader) checkWords(n *syntax.Node, r row, section string) bool {
 	args := n.Args()
 	if r.args != "0" && len(args) > 1 && args[0].Text == "=" {
 		l.Warn(args[0], fmt.Sprintf("remove the equals sign: %s %s",
-			r.keyword, shown(r.keyword, args[1].Text)), "keepalived reads = as the value of %s; solovip reads it as intended", r.keyword)
+			r.keyword, shown(r.keyword, args[1].Text)),
+			"keepalived would read = as the value of %s, but solovip reads the line as intended", r.keyword)
 		n.Words = slices.Delete(n.Words, 1, 2)
 		args = n.Args()
 	}
 	l.checkNext(n, r, section)
 	switch {
 	case r.args == "+" && len(args) == 0:
-		l.Advise(n.Behind(), "write a value after it, or remove it", "%s without a value: it is ignored", r.keyword)
+		l.Advise(n.Behind(), "add a value, or remove the line", "%s has no value: the line is ignored", r.keyword)
 		return false
 	case r.args == "1" && len(args) == 0:
 		what := "a value"
@@ -207,31 +210,37 @@ func (l *loader) checkWords(n *syntax.Node, r row, section string) bool {
 		}
 		effect := ": keepalived exits because of this, even on a reload"
 		if r.keyword == "vrrp_instance" {
-			effect = ": keepalived drops it with its addresses"
+			effect = ": keepalived drops the instance and its addresses"
 		}
-		l.Fail(n.Behind(), "write "+what+" after it", "%s without %s%s", r.keyword, what, inKeepalived(section, r, effect))
+		l.Fail(n.Behind(), "add "+what+" after the keyword", "%s is missing %s%s", r.keyword, what, inKeepalived(section, r, effect))
 		return false
 	case r.args != "0" && len(args) > 0 && args[0].Glued && args[0].Quoted && isCommand(r.keyword):
 		l.Warn(args[0], fmt.Sprintf("a space is missing after %s: %s %s", r.keyword, r.keyword, quote(shown(r.keyword, args[0].Text))),
-			"there is no space between %s and its value: keepalived finds no value; solovip reads it as intended", r.keyword)
+			"there is no space between %s and its value: keepalived would not find the value, but solovip reads the line as intended",
+			r.keyword)
 	case r.keyword == "unicast_peer" && n.Block && len(args) > 0 && isAddress(args[0].Text):
 		if len(n.Children) > 0 { // otherwise it is reported that there is no peer
-			l.Warn(args[0], "put each address on a line of its own between { and }", "%s is outside the block: it is ignored, as in keepalived, and gets no adverts", quote(args[0].Text))
+			l.Warn(args[0], "put each address on a line of its own between { and }",
+				"%s is outside the braces of unicast_peer: this peer is ignored, as in keepalived, and gets no adverts",
+				quote(args[0].Text))
 		}
 	case r.args == "0" && len(args) > 0 && slices.Contains(addressLists, r.keyword) && isAddress(args[0].Text):
-		l.Fail(args[0], "put each address on a line of its own between { and }", "%s is outside the block: keepalived drops it", quote(args[0].Text))
+		l.Fail(args[0], "put each address on a line of its own between { and }",
+			"%s is outside the braces of the block: keepalived drops the address", quote(args[0].Text))
 	case r.args == "0" && len(args) == 1 && !n.Block && slices.Contains([]string{"on", "true", "yes", "1"}, strings.ToLower(args[0].Text)):
 	case r.args == "0" && len(args) == 1 && !n.Block && reading.Off(strings.ToLower(args[0].Text)):
 		l.Flag(n)
 	case r.args == "0" && len(args) > 0 && !isKeyword(section, args[0]): // otherwise checkNext has reported it
-		l.Advise(args[0], "remove it", "%s takes no value: %s is ignored", r.keyword, quote(args[0].Text))
+		l.Advise(args[0], "remove the value", "%s takes no value: %s is ignored", r.keyword, quote(args[0].Text))
 	case r.keyword == "vrrp_sync_group" && len(args) > 1:
 		l.Warn(args[1],
-			"write one name, without spaces or in double quotes", "vrrp_sync_group takes one name: the group is ignored, as in keepalived")
+			"use a single name, and put it in double quotes if it contains spaces",
+			"vrrp_sync_group accepts only one name: the group is ignored, as in keepalived")
 		return false
 	case slices.Contains(named, r.keyword) && len(args) > 1:
-		l.Fail(args[1], "write one name, without spaces or in double quotes", "%s takes one name%s", r.keyword, inKeepalived(section, r,
-			": keepalived drops a block that has more than one"))
+		l.Fail(args[1], "use a single name, and put it in double quotes if it contains spaces",
+			"%s accepts only one name%s", r.keyword, inKeepalived(section, r,
+				": keepalived drops a block that has more than one"))
 	}
 	return true
 }
@@ -251,7 +260,7 @@ func (l *loader) checkNext(n *syntax.Node, r row, section string) {
 			if slices.Contains(ours, section) {
 				sev = Error
 			}
-			l.Add(sev, w, "write it on a line of its own", "%s is on the same line as %s, so it is not read as a statement%s",
+			l.Add(sev, w, "put each keyword on a line of its own", "%s is on the same line as %s, so it is not read as a statement%s",
 				quote(w.Text), r.keyword, inKeepalived(section, r, ", as in keepalived"))
 			return
 		}
@@ -268,15 +277,17 @@ func isKeyword(section string, w syntax.Word) bool {
 func (l *loader) checkBlock(n *syntax.Node, r row, section string, supported bool, after []*syntax.Node) bool {
 	switch {
 	case r.block() && !n.Block && (r.keyword == "notification_email" || harmless(r.keyword) && len(after) == 0 && l.inLast(n)): // nothing else is lost
-		l.Warn(n.Behind(), "write { after it, each value on a line of its own, and }", "%s without its block: it is ignored, as in keepalived", r.keyword)
+		l.Warn(n.Behind(), "put the values between { and }, each on a line of its own",
+			"%s is not followed by a { ... } block: it is ignored, as in keepalived", r.keyword)
 		return false
 	case r.block() && !n.Block:
-		l.Fail(n.Behind(), "write { after it and } where its block ends", "%s without its block%s", r.keyword, inKeepalived(section, r, ": keepalived drops what follows"))
+		l.Fail(n.Behind(), "add { after the keyword, and } where its block ends",
+			"%s is not followed by a { ... } block%s", r.keyword, inKeepalived(section, r, ": keepalived drops what follows"))
 		return false
 	case !r.block() && n.Block:
 		l.Add(l.lost(section, after), syntax.Word{Pos: n.Open, Width: 1}, "remove the { and its }",
 			"%s does not take a block%s",
-			r.keyword, inKeepalived(section, r, ": keepalived ignores the {, and its } closes the surrounding block"))
+			r.keyword, inKeepalived(section, r, ": keepalived ignores the {, and the matching } closes the surrounding block too early"))
 		l.Through[n] = true
 		l.check(n.Children, section, supported)
 	}
@@ -357,7 +368,8 @@ const mostFindings = 1 << 17
 func (l *loader) giveUp(n *syntax.Node, limit int, what string) {
 	const examples = 10
 	l.Report.Findings = l.Report.Findings[:min(len(l.Report.Findings), examples)]
-	l.Fail(n.Head(), "check that this is the right file", "more than %d %s: this does not look like a configuration file", limit, what)
+	l.Fail(n.Head(), "check that this is the right file",
+		"found more than %d %s: this does not look like a configuration file", limit, what)
 	l.hopeless = true
 }
 
@@ -368,7 +380,8 @@ func (l *loader) unknown(nodes []*syntax.Node, i int, section string, supported 
 	join(section, n)
 	word := n.Words[0]
 	if !n.Block && slices.Contains([]string{"<<<<<<<", "=======", ">>>>>>>", "|||||||"}, word.Text) && !slices.Contains(ours, section) {
-		l.Warn(word, "resolve it: keep one version, and remove these lines", "the file has an unresolved merge conflict: both versions are read")
+		l.Warn(word, "keep one version, and remove the conflict markers",
+			"the file has an unresolved merge conflict: both versions are read")
 		return row{}, false
 	}
 	meant, remedy := guess(section, word.Text, n.Args())
@@ -379,10 +392,10 @@ func (l *loader) unknown(nodes []*syntax.Node, i int, section string, supported 
 		meant, remedy = unknownRow(), found
 	}
 	if args := n.Args(); strings.HasPrefix(word.Text, "$") && len(args) > 0 && strings.HasPrefix(args[0].Text, "=") {
-		remedy = "write a definition without spaces around its equals sign"
+		remedy = "write a definition as $NAME=VALUE, without spaces around the equals sign"
 	}
 	if remedy == "" && section == "vrrp_sync_group" {
-		remedy = "write the names of the instances in group { ... }"
+		remedy = "list the names of the instances in group { ... }"
 	}
 	// Without its peers an instance uses multicast, and keeps its addresses. But in a block inside another one, the } ends
 	// the outer block too early.
@@ -391,7 +404,7 @@ func (l *loader) unknown(nodes []*syntax.Node, i int, section string, supported 
 	sev, effect := Warning, "keepalived ignores it"
 	switch {
 	case n.Block && section == "root":
-		effect = "keepalived drops its whole content"
+		effect = "keepalived drops the whole block"
 		if minor(meant.keyword, n) {
 			l.Mistake(sev, word, remedy, "unknown keyword %s outside of blocks: %s", quote(word.Text), effect)
 			return row{}, false
@@ -400,16 +413,16 @@ func (l *loader) unknown(nodes []*syntax.Node, i int, section string, supported 
 			sev = Error
 		}
 	case n.Block:
-		sev, effect = l.lost(section, nodes[i+1:]), "keepalived ignores the line but reads the content"+closes(section)
+		sev, effect = l.lost(section, nodes[i+1:]), "keepalived ignores this line but reads the lines inside its block"+closes(section)
 		if meant.block() && !harmless(meant.keyword) || loses || beginsBlock(section, word.Text) && !meant.block() {
 			sev = Error
 		}
 	case slices.Contains(ours, section):
-		sev, effect = Error, "that is not allowed in this block"
+		sev, effect = Error, "this block does not allow unknown keywords"
 	case (section == "root" || section == "vrrp_instance") && isAddress(word.Text):
-		sev, effect, remedy = Error, "keepalived drops the address", "write it in virtual_ipaddress { ... }"
+		sev, effect, remedy = Error, "keepalived drops the address", "move the address into virtual_ipaddress { ... }"
 	case section == "root" && len(home) > 0 && !slices.ContainsFunc(home, func(h string) bool { return !slices.Contains(ours, h) }):
-		sev, effect = Error, "it has no effect there"
+		sev, effect = Error, "it has no effect outside its block"
 	case meant.block():
 		sev, effect = Error, "keepalived drops the block"
 	case needed:
@@ -519,7 +532,7 @@ func guess(section, word string, args []syntax.Word) (row, string) {
 		value = map[string]string{"auth_type": "PASS", "auth_pass": "PASSWORD"}[glued.keyword]
 	}
 	if sign := rest[:len(rest)-len(strings.TrimLeft(rest, ":="))]; sign != "" && glued.keyword != "" {
-		return glued, strings.TrimSpace(fmt.Sprintf("without %s: write %s %s", quote(sign), glued.keyword, value))
+		return glued, strings.TrimSpace(fmt.Sprintf("remove the %s: write %s %s", quote(sign), glued.keyword, value))
 	}
 	near := nearest.Word(word, names)
 	letters := strings.Trim(rest, "abcdefghijklmnopqrstuvwxyz_-") == ""
@@ -563,7 +576,7 @@ func synonym(section, word string) string {
 // braces if their numbers do not match.
 func (l *loader) elsewhere(section, word string) string {
 	if section == "guard" && slices.Contains(healthOptions, word) {
-		return "write it after the URL, on the line of health"
+		return "put this option on the health line, after the URL"
 	}
 	home := homes(word)
 	around := func(h string) bool { // h is a block that contains this one
@@ -576,9 +589,9 @@ func (l *loader) elsewhere(section, word string) string {
 	case len(home) == 0:
 		return ""
 	case home[0] == "root" && l.uneven:
-		return "it belongs outside of blocks: is a } missing above?"
+		return "move it to the top level of the file, or check whether a } is missing above it"
 	case home[0] == "root":
-		return "it belongs outside of blocks"
+		return "move it to the top level of the file"
 	}
 	if r, _ := find(home[0], word); r.state == "no" && r.note != "" {
 		_, remedy, _ := strings.Cut(r.note, ": ")
@@ -586,7 +599,7 @@ func (l *loader) elsewhere(section, word string) string {
 	}
 	where := "it belongs in " + strings.Join(home[:min(len(home), 2)], " or ")
 	if l.uneven {
-		where += ": is there a } too many above, or one too few?"
+		where += "; check for an extra or missing } above this line"
 	}
 	return where
 }

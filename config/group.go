@@ -64,12 +64,14 @@ func (l *loader) readGroup(block *syntax.Node) {
 		}
 	}
 	for _, other := range slices.Sorted(maps.Keys(taken)) {
-		l.Warn(g.name, "an instance can be in only one group",
-			"already in the group %s, so not added to %s: %s", quote(other), quote(g.Name), strings.Join(taken[other], ", "))
+		l.Warn(g.name, "list each instance in only one sync group",
+			"these instances are already in the group %s, so they are not added to %s: %s", quote(other), quote(g.Name),
+			strings.Join(taken[other], ", "))
 	}
 	if len(g.Instances) == 0 {
 		if len(g.members) == 0 && len(l.Good(block)) == len(block.Children) { // else the reason was already reported
-			l.Warn(g.name, "write group { ... } with the instances that move together", "vrrp_sync_group %s has no instance: it is removed", quote(g.Name))
+			l.Warn(g.name, "list the instances that fail over together in group { ... }",
+				"vrrp_sync_group %s has no instances: the group is ignored", quote(g.Name))
 		}
 		return
 	}

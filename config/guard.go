@@ -95,7 +95,7 @@ func (l *loader) readGuard(block *syntax.Node) {
 			l.absolute(w, "pid_file")
 		case "run_on":
 			if g.Always = w.Text == "always"; !g.Always && w.Text != "master" {
-				l.Fail(w, "write master or always", "run_on %s is neither master nor always", quote(w.Text))
+				l.Fail(w, "set run_on to master or always", "run_on %s is neither master nor always", quote(w.Text))
 			}
 		case "may_overlap":
 			g.MayOverlap = len(n.Args()) == 0 || l.onOff(n, w)
@@ -149,7 +149,7 @@ func (l *loader) replace(g Guard, w syntax.Word) {
 		names = append(names, p.Name)
 	}
 	if !slices.Contains(names, w.Text) {
-		l.Fail(w, reading.DidYouMean(w.Text, names), "there is no vrrp_script and no vrrp_track_process %s", quote(w.Text))
+		l.Fail(w, reading.DidYouMean(w.Text, names), "there is no vrrp_script or vrrp_track_process named %s", quote(w.Text))
 		return
 	}
 	for i := range l.cfg.Instances {
@@ -180,7 +180,7 @@ func (l *loader) readGuardCare(g *Guard, n *syntax.Node, w syntax.Word) {
 	case "restart":
 		if w.Text == "always" {
 			g.Restarts = -1
-		} else if v, ok := l.Number(Error, k, w, 0, 1000, "write always if failures of the service must never move the VIP"); ok {
+		} else if v, ok := l.Number(Error, k, w, 0, 1000, "use restart always if failures of the service must never move the VIP"); ok {
 			g.Restarts = v
 		}
 	default:
@@ -198,21 +198,26 @@ func (l *loader) guardComplete(block *syntax.Node, name syntax.Word, g Guard, ha
 		return // the guard is only a check with a mistyped health line, and further errors would hide that one
 	}
 	if !has("protects") && !l.AnyBad(block, "protects") {
-		l.Fail(name, "add \"protects NAME\" with the name of an instance or a sync group", "guard %s protects nothing", quote(g.Name))
+		l.Fail(name, "add \"protects NAME\" with the name of an instance or a sync group",
+			"guard %s does not specify which VIPs it protects", quote(g.Name))
 	}
 	commands := has("start") || has("stop") || has("status") && !has("systemd") || has("pid_file")
 	switch {
 	case has("ocf") && (commands || has("systemd")):
-		l.Fail(name, "write one of the two", "guard %s has both an ocf agent and a unit or commands", quote(g.Name))
+		l.Fail(name, "control the service in only one way: with ocf, with systemd, or with commands",
+			"guard %s has both an ocf agent and a systemd unit or commands", quote(g.Name))
 	case has("ocf"):
 	case has("systemd") && commands:
-		l.Fail(name, "write one of the two", "guard %s has both a systemd unit and commands", quote(g.Name))
+		l.Fail(name, "keep either the systemd line, or the start, stop and pid_file lines",
+			"guard %s has both a systemd unit and commands of its own", quote(g.Name))
 	case !has("systemd") && !commands && !l.AnyBad(block, "systemd", "start", "stop"):
-		l.Fail(name, `write systemd UNIT, or start "..." and stop "..."`, "guard %s has no service", quote(g.Name))
+		l.Fail(name, `add the line systemd UNIT, or the lines start "COMMAND" and stop "COMMAND"`,
+			"guard %s has no service to run", quote(g.Name))
 	case commands && !has("start") && !l.AnyBad(block, "start"):
-		l.Fail(name, `write start "..."`, "guard %s has no start command", quote(g.Name))
+		l.Fail(name, `add the line start "COMMAND"`, "guard %s has no start command", quote(g.Name))
 	case commands && !has("stop") && !has("pid_file") && !l.AnyBad(block, "stop"):
-		l.Fail(name, `write stop "...", or pid_file and the file with its process ID`, "guard %s has no stop command", quote(g.Name))
+		l.Fail(name, `add the line stop "COMMAND", or set pid_file to the service's PID file`,
+			"guard %s has no stop command", quote(g.Name))
 	}
 }
 
@@ -223,10 +228,11 @@ func (l *loader) guardCommand(n *syntax.Node) reading.Command {
 		return reading.Command{}
 	}
 	if len(more) > 0 {
-		l.Fail(more[0], c.QuoteAll(n.Keyword()), "%s takes one command", n.Keyword())
+		l.Fail(more[0], c.QuoteAll(n.Keyword()), "%s accepts only one command, but more words follow it", n.Keyword())
 	}
 	if err := l.opt.Program(c.Args[0], ""); err != nil {
-		l.Advise(n.Args()[0], "write its full path; it must exist and be executable on the nodes", "%s %s: %v", n.Keyword(), syntax.Brief(c.Args[0]), err)
+		l.Advise(n.Args()[0], "use the full path of the program, which must exist and be executable on the nodes",
+			"%s %s: %v", n.Keyword(), syntax.Brief(c.Args[0]), err)
 	}
 	l.OwnProgram(n.Args()[0], n.Keyword(), c.Args)
 	l.warnOfCutCommand(n)

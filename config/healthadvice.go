@@ -35,7 +35,7 @@ func warnOfCutURL(r *reading.Reader, url syntax.Word, options []syntax.Word) {
 		if len(lostOptions) > 0 {
 			lost = "the rest of the URL and the options after it are ignored"
 		}
-		remedy := "put a space before a comment, or the URL in double quotes: " + strings.Join(words, " ")
+		remedy := "if you meant a comment, put a space before it; otherwise put the URL in double quotes: " + strings.Join(words, " ")
 		r.Advise(url, remedy, "a comment begins at the %c in this URL: %s", lostEnd[0], lost)
 		return
 	}
@@ -67,5 +67,5 @@ func (line *healthLine) warnOfLockout(r *reading.Reader) {
 	}
 	const harm = "MariaDB and MySQL block a host after max_connect_errors such connections, and then refuse its replication, too"
 	remedy := "remove try_vip: health " + line.endpoint.Shown
-	r.Advise(*line.tryVIP, remedy, "try_vip connects to port %d without a login: %s", mysqlPort, harm)
+	r.Advise(*line.tryVIP, remedy, "try_vip connects to port %d without logging in: %s", mysqlPort, harm)
 }

@@ -69,7 +69,8 @@ func (all urlGuards) finish(r *reading.Reader, cfg *Config) {
 		for _, check := range g.triesOfVIPs(r, cfg, protected) {
 			tried++
 			if tried > maxTriedVIPs {
-				r.Fail(*g.tryVIP, "list the most important VIPs after try_vip", "a backup tests at most %d VIPs", maxTriedVIPs)
+				r.Fail(*g.tryVIP, "list only the most important VIPs after try_vip",
+					"try_vip covers too many VIPs: a backup can test at most %d", maxTriedVIPs)
 				return
 			}
 			check.Balanced = mayBalance(cfg.Virtual, check.Endpoint.Address)
@@ -86,7 +87,7 @@ func (g urlGuard) check() healthcheck.Check {
 func (g urlGuard) checkPlace(r *reading.Reader, cfg *Config, protected claimInstances) {
 	runsWithoutVIP := g.onlyChecks || g.Always || g.HasRoles() || g.Stateful.BeforeAddress
 	if addr := g.endpoint.Address.Addr(); runsWithoutVIP && protected.claimOf(addr) != "" {
-		const remedy = "write 127.0.0.1 or this node's own address; add try_vip to have a backup test the VIP as well"
+		const remedy = "use 127.0.0.1 or this node's own address; add try_vip to have a backup test the VIP as well"
 		r.Fail(g.url, remedy,
 			"%v is a VIP, but this check also runs on the backups, where it would test the holder's service instead of their own", addr)
 	}
@@ -119,7 +120,7 @@ func (g urlGuard) triesOfVIPs(r *reading.Reader, cfg *Config, protected claimIns
 		claim := protected.claimOf(addressOf(w))
 		if claim == "" {
 			r.Fail(w,
-				"write one of the VIPs that this guard protects, other than a link-local one", "try_vip cannot test %s", quote(w.Text))
+				"use one of the VIPs that this guard protects; link-local VIPs cannot be tested", "try_vip cannot test %s", quote(w.Text))
 			continue
 		}
 		add(claim, addressOf(w))

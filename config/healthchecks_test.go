@@ -59,7 +59,7 @@ func TestMistakesInAHealthLine(t *testing.T) {
 		"tcp://127.0.0.1":                               "port",
 		"tcp://127.0.0.1:25/health":                     "only connects",
 		"dns://127.0.0.1":                               "no DNS name",
-		"dns://127.0.0.1/a?type=AXFR":                   "type of record",
+		"dns://127.0.0.1/a?type=AXFR":                   "DNS record type",
 		`"http://127.0.0.1/ try_vip"`:                   "space",
 		"http://10.0.0.3/":                              "is a VIP",
 		"http://127.0.0.1/ tryvip":                      "no option",

@@ -33,7 +33,7 @@ func readHealthLine(r *reading.Reader, n *syntax.Node) *healthLine {
 	warnOfCutURL(r, line.url, n.Args()[1:])
 	endpoint, wrong := parseHealthURL(line.url.Text)
 	if wrong != nil {
-		r.Fail(line.url, wrong.remedy, "the URL of health %s", wrong.text)
+		r.Fail(line.url, wrong.remedy, "the health check URL %s", wrong.text)
 		return line
 	}
 	line.endpoint = endpoint
@@ -56,13 +56,14 @@ func (line *healthLine) readOption(r *reading.Reader, option syntax.Word, rest [
 		}
 		return rest
 	case !ofHTTP:
-		const options = "write try_vip, virtualhost NAME, or status_code with one code or range; put other keywords on their own lines"
+		const options = "the options are try_vip, virtualhost NAME, and status_code with one code or range; " +
+			"put other keywords on their own lines"
 		remedy := cmp.Or(reading.DidYouMean(option.Text, healthOptions), options)
-		r.Fail(option, remedy, "health has no option %s", quote(option.Text))
+		r.Fail(option, remedy, "the health line has no option named %s", quote(option.Text))
 	case line.endpoint.Request == "":
-		r.Fail(option, "remove it", "%s is only for http and https", option.Text)
+		r.Fail(option, "remove the option", "%s is only for http and https URLs", option.Text)
 	case len(rest) == 0:
-		r.Fail(option, "write it as in virtualhost www.example.com, or status_code 200-299", "%s has no value", option.Text)
+		r.Fail(option, "add a value, as in virtualhost www.example.com or status_code 200-299", "%s has no value", option.Text)
 	case option.Text == "virtualhost":
 		line.readHost(r, rest[0])
 		return rest[1:]
@@ -82,7 +83,7 @@ func addressOf(w syntax.Word) netip.Addr {
 
 func (line *healthLine) readHost(r *reading.Reader, w syntax.Word) {
 	if !isDomainName(w.Text) { // it goes into a header
-		r.Fail(w, "write a name such as www.example.com", "virtualhost %s is not the name of a host", quote(w.Text))
+		r.Fail(w, "use a name such as www.example.com", "virtualhost %s is not the name of a host", quote(w.Text))
 		return
 	}
 	line.endpoint.Host = w.Text
@@ -97,7 +98,7 @@ func (line *healthLine) readStatus(r *reading.Reader, w syntax.Word) {
 	last, _ := strconv.Atoi(to)
 	inRange := 200 <= first && first <= last && last <= 599
 	if !inRange {
-		r.Fail(w, "write one code from 200 to 599, or a range such as 200-299", "status_code %s is not valid", quote(w.Text))
+		r.Fail(w, "use one code from 200 to 599, or a range such as 200-299", "status_code %s is not valid", quote(w.Text))
 		return
 	}
 	line.endpoint.FirstStatus = first
@@ -112,12 +113,13 @@ func (l *loader) readHealthCommand(n *syntax.Node) *healthLine {
 	last := n.Args()[len(n.Args())-1]
 	switch {
 	case urlWithoutScheme().MatchString(first.Text):
-		l.Fail(first, urlExamples, "the URL of health has no protocol")
+		l.Fail(first, urlExamples, "the health check URL has no protocol")
 	case strings.ContainsAny(program, "=:"): // the status names the program, and this may be a password
-		l.Fail(first, "write a URL with its protocol, or a program; to set a variable, begin with /usr/bin/env",
-			"health does not specify a program to run")
+		l.Fail(first, "give a URL with its protocol, or a program; to set an environment variable, begin the command with /usr/bin/env",
+			"the health line does not specify a program to run")
 	case slices.Contains(healthOptions, last.Text):
-		l.Fail(last, "remove it, or write a second guard with a URL", "%s is only for a URL", last.Text)
+		l.Fail(last, "remove the option, or add a second guard that checks a URL",
+			"%s is only for a URL, but this health line runs a command", last.Text)
 	default:
 		if command := l.guardCommand(n); len(command.Args) > 0 {
 			line.endpoint = healthcheck.Command(command.Args)

@@ -17,7 +17,7 @@ import (
 type urlMistake struct{ text, remedy string }
 
 const (
-	urlExamples = "write a URL such as http://127.0.0.1/health, https://127.0.0.1/, tcp://127.0.0.1:25 or dns://127.0.0.1/example.com"
+	urlExamples = "use a URL such as http://127.0.0.1/health, https://127.0.0.1/, tcp://127.0.0.1:25 or dns://127.0.0.1/example.com"
 	maxURL      = 1000
 	maxShownURL = 120 // reports carry it
 )
@@ -38,14 +38,17 @@ func isDomainName(name string) bool { return len(name) <= 253 && domainName().Ma
 // parseHealthURL returns the endpoint that a URL names.
 func parseHealthURL(text string) (e healthcheck.Endpoint, wrong *urlMistake) {
 	if len(text) > maxURL {
-		return e, &urlMistake{"is too long", "write at most " + strconv.Itoa(maxURL) + " bytes"}
+		return e, &urlMistake{"is too long", "shorten it to at most " + strconv.Itoa(maxURL) + " bytes"}
 	}
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) { // it would end the line of the request
-		return e, &urlMistake{"has a space or a special character", "write options outside the quotes, and a space in a path as %20"}
+		return e, &urlMistake{
+			"contains a space or a special character",
+			"put options outside the quotes, and encode a space in the path as %20",
+		}
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" {
-		return e, &urlMistake{"is not valid", urlExamples + "; write # as %23, ! as %21, and a / before the @ as %2F"}
+		return e, &urlMistake{"is not valid", urlExamples + "; encode # as %23, ! as %21, and a / in the user name or password as %2F"}
 	}
 	e.Protocol = healthcheck.Protocol(u.Scheme)
 	e.Address, wrong = healthAddress(u)
@@ -68,7 +71,7 @@ func parseHealthURL(text string) (e healthcheck.Endpoint, wrong *urlMistake) {
 	if u.User != nil || u.RequestURI() != "/" {
 		return e, &urlMistake{
 			"may contain only an address and a port, because a tcp check only connects",
-			"remove the rest, or write http://",
+			"remove everything else from the URL, or use http:// instead",
 		}
 	}
 	return e, nil
@@ -87,12 +90,13 @@ func healthAddress(u *url.URL) (netip.AddrPort, *urlMistake) {
 	addr, err := netip.ParseAddr(host)
 	ofAHost := err == nil && !addr.IsUnspecified() && !addr.IsMulticast()
 	if !ofAHost {
-		const remedy = "write 127.0.0.1, [::1] or another address of this node; for a site's name add virtualhost NAME after the URL"
-		return netip.AddrPort{}, &urlMistake{"does not have the address of a host", remedy}
+		const remedy = "use 127.0.0.1, [::1] or another IP address of this node; to request a site by name, " +
+			"add virtualhost NAME after the URL"
+		return netip.AddrPort{}, &urlMistake{"must contain the IP address of a host", remedy}
 	}
 	port, err := strconv.ParseUint(cmp.Or(u.Port(), defaultPort), 10, 16)
 	if err != nil || port == 0 {
-		return netip.AddrPort{}, &urlMistake{"has no valid port", "write one from 1 to 65535 after the address, as in 127.0.0.1:8080"}
+		return netip.AddrPort{}, &urlMistake{"has no valid port", "add a port from 1 to 65535 after the address, as in 127.0.0.1:8080"}
 	}
 	return netip.AddrPortFrom(addr.Unmap(), uint16(port)), nil
 }
@@ -116,11 +120,11 @@ func withRequest(e healthcheck.Endpoint, u *url.URL) healthcheck.Endpoint {
 func withQuestion(e healthcheck.Endpoint, u *url.URL) (healthcheck.Endpoint, *urlMistake) {
 	e.Name = strings.TrimPrefix(u.Path, "/")
 	if u.User != nil || !isDomainName(e.Name) {
-		return e, &urlMistake{"has no DNS name to query", "write a name that the server knows, as in dns://127.0.0.1/example.com"}
+		return e, &urlMistake{"has no DNS name to query", "add a name that the server can resolve, as in dns://127.0.0.1/example.com"}
 	}
 	recordType, isType := strings.CutPrefix(strings.ToUpper(cmp.Or(u.RawQuery, "type=A")), "TYPE=")
 	if !isType || !slices.Contains(recordTypes, recordType) {
-		return e, &urlMistake{"has an unknown type of record", "write ?type= and one of " + strings.Join(recordTypes, ", ")}
+		return e, &urlMistake{"has an unknown DNS record type", "use ?type= followed by one of " + strings.Join(recordTypes, ", ")}
 	}
 	e.RecordType = recordType
 	return e, nil

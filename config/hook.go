@@ -31,7 +31,7 @@ func (l *loader) readDump(n *syntax.Node) bool {
 	if w := n.Args()[0]; strings.HasPrefix(w.Text, "/") {
 		*to = w.Text
 	} else {
-		l.Advise(w, "write its full path",
+		l.Advise(w, "use the full path",
 			"%s %s: a relative path depends on where the daemon was started; %s is used", n.Keyword(), quote(w.Text), *to)
 	}
 	return true

@@ -43,16 +43,16 @@ const (
 func (c dropCode) inWords() (why, remedy string) {
 	switch c {
 	case dropUndefined:
-		return "is tracked, but not defined", "correct the name, or define it"
+		return "is tracked, but not defined", "correct the name, or add the missing definition"
 	case dropLate:
-		return "is defined below the block that tracks it", "move it above that block"
+		return "is defined below the block that tracks it", "move the definition above the block that tracks it"
 	case dropDisabled:
-		return "is disabled until a reload", "repair the script"
+		return "is disabled until the next reload", "fix the script"
 	case dropWeighted:
-		return "has a weight where the priority cannot change", "track it without a weight"
+		return "has a weight, but the instance's priority cannot change", "track it without a weight"
 	case dropUnread:
 	}
-	return "is tracked by a line that is ignored", "correct that line or its block"
+	return "is tracked by a line that is ignored", "correct the tracking line or the block around it"
 }
 
 // droppedCheck is an entry that an instance has lost.
@@ -195,7 +195,7 @@ func (d *droppedChecks) checkAdvisory(r *reading.Reader, cfg *Config) {
 	for _, w := range d.advisory {
 		if !slices.Contains(names, w.Text) {
 			remedy := cmp.Or(reading.DidYouMean(w.Text, names), "correct the name, or remove it")
-			r.Advise(w, remedy, "there is no vrrp_script and no vrrp_track_process %s: the name is ignored", quote(w.Text))
+			r.Advise(w, remedy, "there is no vrrp_script or vrrp_track_process named %s: the name is ignored", quote(w.Text))
 		}
 	}
 }

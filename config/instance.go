@@ -47,7 +47,8 @@ func (l *loader) readInstance(block *syntax.Node) {
 			l.Warn(name, "remove one of the two", "vrrp_instance %s is defined twice: the second one is ignored, as in keepalived", quote(name.Text))
 			return
 		}
-		l.Fail(name, "give each instance a name of its own", "vrrp_instance %s is defined twice: keepalived drops the second one with its addresses", quote(name.Text))
+		l.Fail(name, "give each instance a name of its own",
+			"vrrp_instance %s is defined twice: keepalived drops the second one and its addresses", quote(name.Text))
 		return
 	}
 	d := &draft{name: name, conduct: make(map[string]bool)}
@@ -128,7 +129,7 @@ func (l *loader) readElection(d *draft, n *syntax.Node) bool {
 		l.twice(d.state, n)
 		d.state = w
 		if w.Text != "MASTER" && w.Text != "BACKUP" {
-			l.Warn(w, "write MASTER or BACKUP, in capitals", "unknown state %s: BACKUP is used", quote(w.Text))
+			l.Warn(w, "use MASTER or BACKUP, in capitals", "unknown state %s: BACKUP is used", quote(w.Text))
 			d.State = "BACKUP"
 		} else {
 			d.State = w.Text
@@ -140,9 +141,10 @@ func (l *loader) readElection(d *draft, n *syntax.Node) bool {
 			d.iface = syntax.Word{}
 		}
 		if d.Interface == loopback {
-			l.Fail(w, "use the interface that connects to the other nodes, or omit it when using unicast_peer; a VIP can still be on "+
-				"lo: ADDRESS/32 dev lo",
-				"interface lo cannot reach any other node, so every node would hold the addresses: keepalived does not start")
+			l.Fail(w, "use the interface that connects to the other nodes, or omit this line if you use unicast_peer; "+
+				"to keep a VIP on lo, list it as ADDRESS/32 dev lo",
+				"interface lo cannot reach any other node, so every node would hold the VIPs; "+
+					"keepalived also refuses to start with this setting")
 		}
 		d.InterfacePos = d.iface.Pos
 	case "virtual_router_id":
@@ -168,7 +170,7 @@ func (l *loader) readElection(d *draft, n *syntax.Node) bool {
 		case d.Version != 0 && v != d.Version:
 			l.Warn(w, "remove this line", "version is given twice: the first one is used, as in keepalived")
 		case v == 2 && d.family.Is6():
-			l.Warn(w, "write version 3", "version 2 after an IPv6 address: version 3 is used, as in keepalived")
+			l.Warn(w, "use version 3", "version 2 is ignored after an IPv6 address: version 3 is used, as in keepalived")
 			d.Version = 3
 		default:
 			d.Version = v
@@ -191,39 +193,20 @@ func (l *loader) readElection(d *draft, n *syntax.Node) bool {
 
 // readTransport reads the keywords about sending adverts. It returns false for any other keyword.
 func (l *loader) readTransport(d *draft, n *syntax.Node) bool {
-	address := func(to *netip.Addr) {
-		w := n.Args()[0]
-		a, err := reading.HostAddress(w.Text)
-		if err != nil {
-			l.Warn(w, "write an address without a prefix, for instance 10.0.0.1", "%s %s is not an address: it is ignored", n.Keyword(), quote(w.Text))
-			return
-		}
-		a = l.withoutZone(w, a)
-		if a.IsMulticast() && n.Keyword() != "mcast_dst_ip" {
-			l.Advise(w, "write an address of this host, or remove it", "%s %s is a multicast address, which no host can have: it is ignored", n.Keyword(), a)
-			return
-		}
-		if !a.IsMulticast() && !d.fits(a) {
-			l.Warn(w, "write an address of the same family as the others, or remove it", "%s %s is not of the same family as the instance's first address: it is ignored", n.Keyword(), a)
-			return
-		}
-		*to = a
-		if n.Keyword() != "mcast_dst_ip" {
-			d.SourcePos = w.Pos
-		}
-	}
 	switch n.Keyword() {
 	case "unicast_src_ip":
 		d.unicast = n.Head()
-		address(&d.UnicastSrc)
+		l.readAdvertAddress(d, n, &d.UnicastSrc)
 	case "mcast_src_ip":
-		address(&d.McastSrc)
+		l.readAdvertAddress(d, n, &d.McastSrc)
 	case "mcast_dst_ip":
 		var a netip.Addr
-		if address(&a); a.IsMulticast() {
+		l.readAdvertAddress(d, n, &a)
+		if a.IsMulticast() {
 			d.McastGroup = a
 		} else if a.IsValid() {
-			l.Warn(n.Args()[0], "write a multicast address, for instance 224.0.0.18", "mcast_dst_ip %s is not a multicast address: it is ignored", a)
+			l.Warn(n.Args()[0], "use a multicast address, for example 224.0.0.18",
+				"mcast_dst_ip %s is not a multicast address: it is ignored", a)
 		}
 	case "unicast_peer":
 		d.unicast = n.Head()
@@ -241,7 +224,8 @@ func (l *loader) readTransport(d *draft, n *syntax.Node) bool {
 		case args[0].Text == "never":
 			d.Conduct.GroupChecksum = false
 		default:
-			l.Warn(args[0], "write old_unicast_checksum alone, or with never", "unknown old_unicast_checksum %s: it is ignored", quote(args[0].Text))
+			l.Warn(args[0], "use old_unicast_checksum without a value, or with the value never",
+				"unknown value %s for old_unicast_checksum: it is ignored", quote(args[0].Text))
 		}
 	case "dont_track_primary":
 		d.NoTrackLink = true
@@ -265,17 +249,44 @@ func (l *loader) readTransport(d *draft, n *syntax.Node) bool {
 	return true
 }
 
+// readAdvertAddress reads the source or the destination of adverts into to.
+func (l *loader) readAdvertAddress(d *draft, n *syntax.Node, to *netip.Addr) {
+	w := n.Args()[0]
+	a, err := reading.HostAddress(w.Text)
+	if err != nil {
+		l.Warn(w, "use an IP address without a prefix length, for example 10.0.0.1",
+			"%s %s is not an address: it is ignored", n.Keyword(), quote(w.Text))
+		return
+	}
+	a = l.withoutZone(w, a)
+	if a.IsMulticast() && n.Keyword() != "mcast_dst_ip" {
+		l.Advise(w, "use an address of this host, or remove the line",
+			"%s %s is a multicast address, which no host can have: it is ignored", n.Keyword(), a)
+		return
+	}
+	if !a.IsMulticast() && !d.fits(a) {
+		l.Warn(w, "use an address of the same family as the instance's other addresses, or remove the line",
+			"%s %s is not of the same address family as the instance's first address: it is ignored", n.Keyword(), a)
+		return
+	}
+	*to = a
+	if n.Keyword() != "mcast_dst_ip" {
+		d.SourcePos = w.Pos
+	}
+}
+
 // readPeer reads one line of unicast_peer. A bad address is an error: the missing peer would hear no adverts
 // and take the addresses as well.
 func (l *loader) readPeer(d *draft, n *syntax.Node) {
 	w := n.Words[0]
 	if _, known := find("vrrp_instance", w.Text); known {
-		l.Warn(w, "write it after the } of unicast_peer", "%s is inside unicast_peer: it is ignored, as in keepalived", w.Text)
+		l.Warn(w, "move it below the closing } of unicast_peer", "%s is inside unicast_peer: it is ignored, as in keepalived", w.Text)
 		return
 	}
 	a, err := reading.HostAddress(w.Text)
 	if err != nil {
-		l.Fail(w, "write an address without a prefix, for instance 10.0.0.2", "unicast_peer %s is not an address: keepalived drops the peer, which then gets no adverts", quote(w.Text))
+		l.Fail(w, "use an IP address without a prefix length, for example 10.0.0.2",
+			"unicast_peer %s is not an address: keepalived drops the peer, which then gets no adverts", quote(w.Text))
 		return
 	}
 	if a = l.withoutZone(w, a); !l.addPeer(d, w, a) {
@@ -286,14 +297,15 @@ func (l *loader) readPeer(d *draft, n *syntax.Node) {
 			if isMask(peer) {
 				continue // a peer needs no prefix length
 			}
-			l.Warn(rest[0], "put each peer on a line of its own", "two peers in one line: keepalived ignores %s, which then gets no adverts; solovip reads it as intended", rest[0].Text)
+			l.Warn(rest[0], "put each peer on a line of its own",
+				"there are two peers on one line: solovip uses both, but keepalived would ignore %s and send it no adverts", rest[0].Text)
 			if peer = l.withoutZone(rest[0], peer); l.addPeer(d, rest[0], peer) {
 				a = peer
 			}
 			continue
 		}
 		if rest[0].Text != "min_ttl" && rest[0].Text != "max_ttl" {
-			l.Warn(rest[0], "", "unicast_peer takes no %s: it is ignored", quote(rest[0].Text))
+			l.Warn(rest[0], "", "unknown option %s in unicast_peer: it is ignored", quote(rest[0].Text))
 			if len(rest) > 1 && !isAddress(rest[1].Text) && !strings.HasSuffix(rest[1].Text, "_ttl") {
 				rest = rest[1:] // its value
 			}
@@ -309,7 +321,9 @@ func (l *loader) readPeer(d *draft, n *syntax.Node) {
 // withoutZone returns an address for adverts without its %INTERFACE, as the kernel reports it: the instance has an interface.
 func (l *loader) withoutZone(w syntax.Word, a netip.Addr) netip.Addr {
 	if a.Zone() != "" {
-		l.Warn(w, "remove %"+a.Zone(), "keepalived ignores an address with %%%s, and uses multicast if no peer is left; solovip uses it on the instance's interface", a.Zone())
+		l.Warn(w, "remove %"+a.Zone(),
+			"keepalived ignores an address that ends in %%%s, and falls back to multicast if no peer is left; "+
+				"solovip uses the address on the instance's interface", a.Zone())
 	}
 	return a.WithZone("")
 }
@@ -317,7 +331,8 @@ func (l *loader) withoutZone(w syntax.Word, a netip.Addr) netip.Addr {
 // addPeer adds a peer. It returns false if the peer cannot be used, or is there already.
 func (l *loader) addPeer(d *draft, w syntax.Word, a netip.Addr) bool {
 	if !d.fits(a) {
-		l.Fail(w, "use an instance for each address family", "unicast_peer %s is not of the same family as the instance's first address: keepalived drops it", a)
+		l.Fail(w, "use a separate instance for each address family",
+			"unicast_peer %s is not of the same address family as the instance's first address: keepalived drops it", a)
 		return false
 	}
 	if slices.Contains(d.UnicastPeers, a) {
@@ -342,21 +357,23 @@ func (l *loader) readAuth(d *draft, n *syntax.Node) {
 			d.authPass, d.AuthAH = false, true
 		default:
 			if d.authPass || d.AuthAH {
-				l.Warn(w, "remove this line", "unknown auth_type %s: the one before it is used", quote(w.Text))
+				l.Warn(w, "remove this line", "unknown auth_type %s: the previous auth_type is used", quote(w.Text))
 				return
 			}
 			d.auth = syntax.Word{} // reported only once
 			l.Warn(w,
-				"write PASS, in capitals, and nothing after it", "unknown auth_type %s: adverts have no authentication", quote(w.Text))
+				"use PASS, in capitals, with nothing after it", "unknown auth_type %s: adverts have no authentication", quote(w.Text))
 		}
 	case "auth_pass":
 		d.AuthPass = w.Text
 		if len(w.Text) > maxAuthPass {
 			d.AuthPass = w.Text[:maxAuthPass]
-			l.Mistake(Warning, w, "write only the first 8 characters", "auth_pass is longer than 8 characters: the rest is cut off, as in keepalived")
+			l.Mistake(Warning, w, "keep only the first 8 characters",
+				"auth_pass is longer than 8 characters: the rest is cut off, as in keepalived")
 		}
 		if w.Quoted && len(n.Args()) > 1 && n.Args()[1].Glued || !w.Quoted && len(n.Args()) > 1 {
-			l.Advise(n.Args()[1], "put a password with spaces in double quotes", "auth_pass is one word: the text after it is ignored")
+			l.Advise(n.Args()[1], "put a password with spaces in double quotes",
+				"auth_pass accepts only one word: the text after the first word is ignored")
 		}
 	}
 }

@@ -35,13 +35,15 @@ func (l *loader) readIPVLAN(v *ipvlan, n *syntax.Node, d *draft) {
 		case err == nil && d.fits(source.Addr()):
 			v.source = source
 		case err == nil:
-			l.Warn(w, "write an address of the same family as the others, or remove it", "use_ipvlan %s is not of the same family as the instance's first address: it is ignored", w.Text)
+			l.Warn(w, "use an address of the same family as the instance's other addresses, or remove this address",
+				"use_ipvlan %s is not of the same address family as the instance's first address: it is ignored", w.Text)
 		case slices.Contains(holding.IPVLANModes, w.Text) && v.mode == "":
 			v.mode = w.Text
 		case i == 0 && mayName(w.Text):
 			v.name = w.Text
 		default:
-			l.Warn(w, "write a name of at most 15 characters, an address, and bridge, private or vepa", "use_ipvlan takes no %s: it is ignored", quote(w.Text))
+			l.Warn(w, "use_ipvlan accepts an interface name of at most 15 characters, an address, and a mode (bridge, private or vepa)",
+				"unexpected value %s after use_ipvlan: it is ignored", quote(w.Text))
 		}
 	}
 }
@@ -54,7 +56,8 @@ func (l *loader) finishIPVLAN(d *draft) {
 	switch source := cmp.Or(d.UnicastSrc, d.McastSrc); {
 	case v.asked.Pos.IsZero() || d.Interface == "":
 	case !d.vmac.asked.Pos.IsZero():
-		l.Warn(v.asked, "remove one of the two", "use_ipvlan cannot be combined with use_vmac on the same interface: it is ignored")
+		l.Warn(v.asked, "remove one of the two",
+			"use_ipvlan cannot be combined with use_vmac on the same interface, so use_ipvlan is ignored")
 	case v.source.IsValid() && (!source.IsValid() || source == v.source.Addr()):
 		d.AdvertBy, d.McastSrc = l.linkName(d, d.family.Is6(), l.vmacPrefix, v.name), v.source.Addr()
 		d.Links = append(d.Links, holding.Link{Name: d.AdvertBy, Base: d.Interface, IPVLAN: cmp.Or(v.mode, holding.IPVLANModes[0]), Address: v.source})

@@ -23,17 +23,17 @@ func (p *permanentVIPs) read(r *reading.Reader, value syntax.Word) {
 	case "off", "false", "no":
 		p.on = false
 	default:
-		r.Fail(value, "write on or off", "permanent_vips %s is neither on nor off", quote(value.Text))
+		r.Fail(value, "use on or off", "permanent_vips %s is neither on nor off", quote(value.Text))
 	}
 }
 
 // finish makes the VIPs permanent, unless the configuration relies on their lifetimes.
 func (p *permanentVIPs) finish(r *reading.Reader, cfg *Config) {
-	const why = "in this setup, only an expiring lifetime removes the VIPs if the daemon freezes or is killed"
+	const why = "if the daemon froze or was killed, nothing would remove VIPs that never expire"
 	switch {
 	case !p.on:
 	case cfg.Fencing.Gate == GateLifetime:
-		r.Fail(p.value, "remove the line, or write gate on", "permanent_vips does not work with gate lifetime: %s", why)
+		r.Fail(p.value, "remove the line, or set gate to on", "permanent_vips does not work with gate lifetime: %s", why)
 	case cfg.Cluster != nil && !cfg.Permits():
 		r.Fail(p.value, "remove the line, or add a witness to the cluster", "permanent_vips does not work in mode veto: %s", why)
 	default:
@@ -48,7 +48,8 @@ func readPreferred(r *reading.Reader, value syntax.Word) time.Duration {
 	}
 	seconds, err := strconv.ParseUint(value.Text, 10, 32)
 	if err != nil {
-		r.Advise(value, "write whole seconds, or forever", "preferred_lft %s is not a time: the address is deprecated", quote(value.Text))
+		r.Advise(value, "use a whole number of seconds, or forever",
+			"preferred_lft %s is not a time in seconds: 0 is used, which marks the address as deprecated", quote(value.Text))
 		return 0
 	}
 	return time.Duration(seconds) * time.Second

@@ -206,7 +206,8 @@ func (l *loader) dropRepeated(nodes []*syntax.Node) []*syntax.Node {
 		}
 		if file := n.Pos().File; !told[file] {
 			told[file] = true
-			l.Advise(n.Head(), "include it once: a pattern also matches a file that is included by its name", "%s is read twice: the second time changes nothing", file)
+			l.Advise(n.Head(), "include the file only once; check whether it is included both by name and through a wildcard",
+				"%s is read twice: its blocks are ignored the second time", file)
 		}
 		return true
 	})

@@ -61,7 +61,7 @@ func (l *loader) readMail(n *syntax.Node) bool {
 	case "notification_email":
 		for _, c := range l.Good(n) {
 			for _, w := range c.Words {
-				if a, ok := l.mailbox(w, "nothing is sent to it"); ok {
+				if a, ok := l.mailbox(w, "no mail is sent to this recipient"); ok {
 					m.To = append(m.To, a)
 				}
 			}
@@ -100,7 +100,7 @@ func (l *loader) mailbox(w syntax.Word, effect string) (string, bool) {
 	}
 	a, err := mail.ParseAddress(text)
 	if err != nil {
-		l.Advise(w, "write an address as ops@example.com", "%s is not a mail address: %s", quote(w.Text), effect)
+		l.Advise(w, "use an address such as ops@example.com", "%s is not a mail address: %s", quote(w.Text), effect)
 		return "", false
 	}
 	return a.Address, true
@@ -110,8 +110,9 @@ func (l *loader) mailbox(w syntax.Word, effect string) (string, bool) {
 func (l *loader) readRelay(m *Mail, args []syntax.Word) {
 	m.Relay, m.Pos = args[0].Text, args[0].Pos
 	if host, port, err := net.SplitHostPort(m.Relay); err == nil && len(args) == 1 {
-		l.Warn(args[0], fmt.Sprintf("write host and port separated by a space: %s %s",
-			host, port), "keepalived does not find the relay %s and sends no mail; solovip reads it as intended", quote(m.Relay))
+		l.Warn(args[0], fmt.Sprintf("use a host and a port separated by a space: %s %s",
+			host, port), "keepalived would read %s as a host name and send no mail, but solovip reads it as a host and a port",
+			quote(m.Relay))
 		behind := args[0]
 		m.Relay, behind.Text = host, port
 		args = append(args, behind)
@@ -137,7 +138,7 @@ func (l *loader) readMailBlock(block *syntax.Node) {
 		case "tls":
 			how, known := map[string]MailTLS{"starttls": MailStartTLS, "on": MailImplicitTLS, "off": MailClear}[w.Text]
 			if !known {
-				l.Fail(w, "write starttls, on or off", "unknown tls %s", quote(w.Text))
+				l.Fail(w, "set tls to starttls, on or off", "unknown value %s for tls", quote(w.Text))
 			}
 			m.TLS = how
 		case "ca_file":
@@ -152,12 +153,13 @@ func (l *loader) readMailBlock(block *syntax.Node) {
 	})
 	switch {
 	case m.Username != "" && m.PasswordFile == "" && !l.AnyBad(block, "password_file"):
-		l.Fail(user, "write the password into a file that only root can read, and write password_file and its path", "username without password_file")
+		l.Fail(user, "store the password in a file that only root can read, and set password_file to its path",
+			"username is set without password_file")
 	case m.Username == "" && m.PasswordFile != "" && !l.AnyBad(block, "username"):
-		l.Fail(block.Head(), "write username too", "password_file without username")
+		l.Fail(block.Head(), "set username as well", "password_file is set without username")
 	}
 	if m.Relay == "" {
-		l.Advise(block.Head(), "write smtp_server in global_defs", "mail without smtp_server: no mail is sent")
+		l.Advise(block.Head(), "set smtp_server in global_defs", "there is a mail block but no smtp_server, so no mail is sent")
 	}
 }
 
@@ -183,7 +185,7 @@ func (l *loader) readAlert(c *Cluster, n *syntax.Node, w syntax.Word) {
 	if c.AlertMail = w.Text == "smtp" && len(n.Args()) == 1; !c.AlertMail {
 		c.Alert = l.guardCommand(n)
 	} else if m := l.cfg.Global.Mail; m.Relay == "" || len(m.To) == 0 {
-		l.Advise(w, "write smtp_server and notification_email into global_defs",
+		l.Advise(w, "set smtp_server and notification_email in global_defs",
 			"no SMTP server or no recipient is configured, so this host sends no mail about incidents")
 	}
 }

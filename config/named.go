@@ -39,7 +39,10 @@ func (k *Keepalived) complete(tree *syntax.Tree, report *Report, how syntax.Opti
 	files := cmp.Or[fs.FS](how.FS, os.DirFS("/"))
 	entries, err := fs.ReadDir(files, strings.TrimPrefix(k.Own, "/"))
 	if err != nil && !os.IsNotExist(err) {
-		report.Add(Finding{Text: "the blocks in " + k.Own + " cannot be read: " + err.Error(), Remedy: "run this as root"})
+		report.Add(Finding{
+			Text:   "the configuration files in " + k.Own + " cannot be read: " + err.Error(),
+			Remedy: "run this command as root",
+		})
 	}
 	for _, e := range entries {
 		if name := e.Name(); path.Ext(name) == ".conf" && name[0] != '.' {
@@ -74,8 +77,9 @@ func addOwn(tree *syntax.Tree, report *Report, file string, how syntax.Options) 
 			continue
 		}
 		report.Add(Finding{ // without its place, or its line would be shown with any password in it
-			Severity: Warning, Remedy: "move the others into keepalived's file, or remove them",
-			Text: "when solovip runs under the name keepalived, it reads only its own blocks from " + n.Pos().File,
+			Severity: Warning, Remedy: "move keepalived's blocks from that file into keepalived.conf, or remove them",
+			Text: "when solovip runs under the name keepalived, " +
+				"it ignores keepalived's blocks and reads only solovip's own blocks from " + n.Pos().File,
 		})
 	}
 }

@@ -89,7 +89,8 @@ func (l *loader) readNames(table string) map[string]int {
 // interfaceName reads the name of an interface. As in keepalived, a name that is too long is ignored.
 func (l *loader) interfaceName(keyword string, w syntax.Word, to *string) {
 	if w.Text = l.InterfaceName(w.Text); len(w.Text) > maxLabel {
-		l.Warn(w, "write at most 15 characters", "%s is not a valid interface name: %s is ignored", quote(w.Text), keyword)
+		l.Warn(w, "use a name of at most 15 characters",
+			"%s is not a valid interface name: the %s line is ignored", quote(w.Text), keyword)
 		return
 	}
 	l.noLabel(w)
@@ -99,7 +100,7 @@ func (l *loader) interfaceName(keyword string, w syntax.Word, to *string) {
 // noLabel warns if the name is the label of an address, which ifconfig shows like an interface.
 func (l *loader) noLabel(iface syntax.Word) {
 	if name, _, is := strings.Cut(iface.Text, ":"); is {
-		l.Warn(iface, "write "+name+", and label "+iface.Text+" after the address",
+		l.Warn(iface, "use "+name+" as the interface, and add label "+iface.Text+" after the address",
 			"%s is an address label, not an interface: anything that depends on it stays in FAULT", quote(iface.Text))
 	}
 }

@@ -97,7 +97,7 @@ func (l *loader) readOwn(n *syntax.Node) bool {
 		if w := n.Args()[0]; strings.HasPrefix(w.Text, "/") {
 			p.SaveDir = w.Text
 		} else {
-			l.Advise(w, "write its full path",
+			l.Advise(w, "use the full path",
 				"%s %s: a relative path depends on where the daemon was started, so nothing is saved", n.Keyword(), quote(w.Text))
 		}
 	default:
@@ -111,7 +111,8 @@ func (l *loader) readNamespace(n *syntax.Node, to *own.Network) {
 	if args := n.Args(); len(args) > 0 {
 		name = args[0].Text
 		if name == "." || name == ".." || strings.Contains(name, "/") {
-			l.Advise(args[0], "write a name that `ip netns list` shows", "%s %s is not the name of a namespace: it is ignored", n.Keyword(), quote(name))
+			l.Advise(args[0], "use a name that `ip netns list` shows",
+				"%s %s is not the name of a namespace: it is ignored", n.Keyword(), quote(name))
 			return
 		}
 	}
@@ -141,7 +142,8 @@ func (l *loader) readUmask(w syntax.Word) {
 		}
 	}
 	if mask < 0 || mask > 0o777 {
-		l.Warn(w, "write it in octal, for instance 022, or as IWGRP|IWOTH", "%s is not a valid umask: it is ignored", quote(w.Text))
+		l.Warn(w, "use an octal number such as 022, or names such as IWGRP|IWOTH",
+			"%s is not a valid umask: it is ignored", quote(w.Text))
 		return
 	}
 	l.cfg.Process.Umask = &mask

@@ -51,14 +51,16 @@ func (l *loader) readProcess(block *syntax.Node) {
 	}
 	switch {
 	case p.Pattern.Command == "":
-		l.Warn(name, "write process and the name of a program", "vrrp_track_process %s has no process: keepalived removes it", quote(name.Text))
+		l.Warn(name, `add the line "process NAME" with the name of the program`,
+			"vrrp_track_process %s does not specify a process: keepalived ignores the block", quote(name.Text))
 		return
 	case p.Most < p.Least:
-		l.Warn(name, "write a quorum_max that is not less than quorum", "quorum_max %d is less than quorum %d: it is ignored", p.Most, p.Least)
+		l.Warn(name, "set quorum_max to at least the value of quorum",
+			"quorum_max %d is less than quorum %d, so quorum_max is ignored", p.Most, p.Least)
 		p.Most = math.MaxInt
 	}
 	if p.Pattern.ByName() && len(p.Pattern.Command) > processes.MaxName {
-		l.Advise(command, "write its first 15 characters: "+p.Pattern.Command[:processes.MaxName],
+		l.Advise(command, "use only the first 15 characters: "+p.Pattern.Command[:processes.MaxName],
 			"the kernel keeps only 15 characters of a process name, so no process will ever match %s", quote(command.Text))
 	}
 	l.cfg.TrackProcesses = append(l.cfg.TrackProcesses, p)
@@ -87,7 +89,7 @@ func (l *loader) processKeyword(p *TrackProcess, n *syntax.Node) {
 	case "param_match":
 		match, known := map[string]processes.Match{"initial": processes.Initial, "partial": processes.Partial}[w.Text]
 		if !known {
-			l.Warn(w, "write initial or partial", "unknown param_match %s: it is ignored", quote(w.Text))
+			l.Warn(w, "use initial or partial", "unknown value %s for param_match: it is ignored", quote(w.Text))
 		}
 		p.Pattern.Match = match
 	case "weight":

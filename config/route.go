@@ -64,7 +64,7 @@ func (l *loader) readRoutes(block *syntax.Node, to *holding.Extras) {
 			continue
 		}
 		if !r.To.IsValid() {
-			l.Warn(n.Words[0], "write its destination, for instance 10.1.0.0/16 via 10.0.0.254", "a route without a destination: it is ignored")
+			l.Warn(n.Words[0], "add a destination, as in 10.1.0.0/16 via 10.0.0.254", "this route has no destination, so it is ignored")
 			continue
 		}
 		to.Routes = append(to.Routes, r.Route)
@@ -83,17 +83,19 @@ func (l *loader) readRoute(r *routeDraft, w *words) bool {
 				return false
 			}
 		case slices.Contains(routeMissing, name.Text):
-			l.Advise(name, "set the route in a notify script", "%s is not supported yet: the route is ignored", name.Text)
+			l.Advise(name, "add the route from a notify script instead",
+				"the route option %s is not supported yet: the route is ignored", name.Text)
 			return false
 		case slices.Contains(routeFlags, name.Text):
 			routeFlag(r, name.Text)
 		case name.Text == "nexthop":
 			r.Hops = append(r.Hops, holding.Hop{})
 		case !w.next():
-			l.Fail(name, "write its value after it", "%s without a value: keepalived exits because of this, even on a reload", name.Text)
+			l.Fail(name, "add the missing value", "%s has no value: keepalived exits because of this, even on a reload", name.Text)
 			return false
 		case slices.Contains(routeSpare, name.Text):
-			l.Warn(name, "remove it, or set the route in a notify script", "%s of a route has no effect", name.Text)
+			l.Warn(name, "remove the option, or add the route from a notify script instead",
+				"the route option %s has no effect", name.Text)
 		case !l.routeOption(r, name.Text, w):
 			return false
 		}
@@ -105,7 +107,7 @@ func (l *loader) readRoute(r *routeDraft, w *words) bool {
 func (l *loader) destination(r *routeDraft, w syntax.Word, known []string) bool {
 	to, ok := network(w.Text, r.family)
 	if !ok || r.To.IsValid() {
-		l.Warn(w, reading.DidYouMean(w.Text, known), "%s is not an option of a route: the route is ignored", quote(w.Text))
+		l.Warn(w, reading.DidYouMean(w.Text, known), "%s is not a valid route option: the route is ignored", quote(w.Text))
 		return false
 	}
 	r.To = to
@@ -157,7 +159,7 @@ func (l *loader) routeOption(r *routeDraft, name string, w *words) bool {
 	number := func(to *int, table string, most uint32) bool {
 		n, ok := l.named(table, w.Word, most)
 		if !ok {
-			l.Warn(w.Word, "", "%s %s is unknown: the route is ignored", name, quote(w.Text))
+			l.Warn(w.Word, "", "%s %s is not a valid value: the route is ignored", name, quote(w.Text))
 		}
 		*to = n
 		return ok
@@ -223,12 +225,12 @@ func metricTime(name, text string) (int, bool) {
 // routeAddress reads a gateway or a source address.
 func (l *loader) routeAddress(r *routeDraft, name string, w *words) bool {
 	if (w.Text == "inet" || w.Text == "inet6") && !w.next() {
-		l.Warn(w.Word, "write its address after it", "%s without an address: the route is ignored", name)
+		l.Warn(w.Word, "add the missing address", "%s has no address: the route is ignored", name)
 		return false
 	}
 	a, err := reading.HostAddress(w.Text)
 	if err != nil || a.Zone() != "" {
-		l.Warn(w.Word, "write an address", "%s %s is not an address: the route is ignored", name, quote(w.Text))
+		l.Warn(w.Word, "use an IP address", "%s %s is not an address: the route is ignored", name, quote(w.Text))
 		return false
 	}
 	switch name {
@@ -254,7 +256,7 @@ func (l *loader) realms(to *int, w syntax.Word) bool {
 	}
 	n, known := l.named("rt_realms", w, 0xffff)
 	if !ok || !known {
-		l.Warn(w, "", "realms %s are unknown: the entry is ignored", quote(w.Text))
+		l.Warn(w, "", "unknown realm %s: the route or rule is ignored", quote(w.Text))
 		return false
 	}
 	*to = from<<16 | n
@@ -272,14 +274,15 @@ func (l *loader) finishRoute(r *routeDraft, last syntax.Word) bool {
 			r.To = netip.PrefixFrom(netip.IPv6Unspecified(), 0) // the gateway tells which family "default" is
 		}
 		if a.IsValid() && r.To.IsValid() && a.Is6() != r.To.Addr().Is6() {
-			l.Warn(last, "write a gateway and a source of the same family as the destination", "%s is not of the same family as %s: the route is ignored", a, r.To)
+			l.Warn(last, "use a gateway and a source address of the same family as the destination",
+				"%s is not of the same address family as %s: the route is ignored", a, r.To)
 			return false
 		}
 	}
 	scope, leads := routeScopes[r.Type]
 	r.Scope = cmp.Or(r.Scope, scope)
 	if leads = leads || r.Type == ""; leads && len(r.Hops) == 0 && r.To.IsValid() {
-		l.Warn(last, "write via and a gateway, or dev and an interface", "the route to %s has no gateway and no interface: it is ignored", r.To)
+		l.Warn(last, `add "via GATEWAY" or "dev INTERFACE"`, "the route to %s has no gateway and no interface: it is ignored", r.To)
 		return false
 	}
 	if !leads {

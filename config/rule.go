@@ -29,11 +29,11 @@ func (l *loader) readRules(block *syntax.Node, to *holding.Extras) {
 			continue
 		}
 		if r.L3MDev && (r.Type != "" || r.Table != 0) {
-			l.Warn(n.Words[0], "remove one of the two", "a rule with l3mdev and another action: it is ignored")
+			l.Warn(n.Words[0], "remove one of the two", "this rule has both l3mdev and another action, so it is ignored")
 			continue
 		}
 		if r.Type == "" && r.Table == 0 && !r.L3MDev {
-			l.Warn(n.Words[0], "write table and its number or name", "a rule without an action: it is ignored")
+			l.Warn(n.Words[0], `add an action, such as "table NUMBER" or "table NAME"`, "this rule has no action, so it is ignored")
 			continue
 		}
 		if r.Priority < 0 {
@@ -41,7 +41,8 @@ func (l *loader) readRules(block *syntax.Node, to *holding.Extras) {
 				l.unranked[n] = firstPreference - len(l.unranked)
 			}
 			r.Priority = l.unranked[n]
-			l.Warn(n.Words[0], "write preference and a number, the same on all nodes", "a rule without a preference has no defined order: %d is used", r.Priority)
+			l.Warn(n.Words[0], `add "preference NUMBER", with the same number on all nodes`,
+				"a rule without a preference has no defined order: preference %d is used", r.Priority)
 		}
 		to.Rules = append(to.Rules, r.Rule)
 		*to = to.Tracked(r.group, r.String())
@@ -84,25 +85,28 @@ func (l *loader) readRule(r *ruleDraft, w *words) bool {
 		case "l3mdev":
 			r.L3MDev = true
 		case "nat", "tunnel-id":
-			l.Advise(name, "set the rule in a notify script", "%s is not supported yet: the rule is ignored", name.Text)
+			l.Advise(name, "add the rule from a notify script instead",
+				"the rule option %s is not supported yet: the rule is ignored", name.Text)
 			return false
 		default:
 			if !slices.Contains(ruleOptions, name.Text) {
-				l.Warn(name, reading.DidYouMean(name.Text, ruleOptions), "%s is not an option of a rule: the rule is ignored", quote(name.Text))
+				l.Warn(name, reading.DidYouMean(name.Text, ruleOptions), "%s is not a valid rule option: the rule is ignored",
+					quote(name.Text))
 				return false
 			}
 			if !w.next() {
-				l.Fail(name, "write its value after it", "%s without a value: keepalived exits because of this, even on a reload", name.Text)
+				l.Fail(name, "add the missing value", "%s has no value: keepalived exits because of this, even on a reload", name.Text)
 				return false
 			}
 			if !l.ruleOption(r, name.Text, w.Word) {
-				l.Warn(w.Word, "", "%s %s is unknown: the rule is ignored", name.Text, quote(w.Text))
+				l.Warn(w.Word, "", "%s %s is not a valid value: the rule is ignored", name.Text, quote(w.Text))
 				return false
 			}
 		}
 	}
 	if r.SuppressGroup+r.SuppressLength > 0 && r.Table > 255 {
-		l.Advise(w.Word, "use a table with a number up to 255", "suppress_ only works with tables up to 255: the rule is ignored")
+		l.Advise(w.Word, "use a table with a number up to 255",
+			"suppress_prefixlength and suppress_ifgroup only work with tables up to 255: the rule is ignored")
 		return false
 	}
 	return true

@@ -43,7 +43,8 @@ func (l *loader) readScript(block *syntax.Node) {
 		}
 	}
 	if s.Command.Text == "" && !slices.ContainsFunc(block.Children, func(n *syntax.Node) bool { return n.Keyword() == "script" }) {
-		l.Warn(name, `write script "/path/to/program arguments"`, "vrrp_script %s has no script: keepalived removes it", quote(name.Text))
+		l.Warn(name, `add this line to the block: script "/path/to/program arguments"`,
+			"vrrp_script %s has no script line: keepalived ignores the block", quote(name.Text))
 	}
 	s.Timeout = cmp.Or(s.Timeout, s.Interval)
 	l.scripts[s.Name] = usable && l.Runnable(command, s.Command, s.User,
@@ -61,7 +62,7 @@ func (l *loader) scriptKeyword(s *Script, n *syntax.Node) {
 			return
 		}
 		if d == 0 {
-			l.Warn(w, "write a number of seconds greater than 0", "%s must be greater than 0: 1 is used", n.Keyword())
+			l.Warn(w, "use a number of seconds greater than 0", "%s must be greater than 0: 1 is used", n.Keyword())
 			d = time.Second
 		}
 		*to = d
@@ -87,12 +88,13 @@ func (l *loader) scriptKeyword(s *Script, n *syntax.Node) {
 			return
 		}
 		if s.Weight = v; v < -253 || v > 253 {
-			l.Warn(n.Args()[0], "write a number from -253 to 253",
-				"weight %d exceeds the range of priorities: the priority becomes 1 or 254", v)
+			l.Warn(n.Args()[0], "use a number from -253 to 253",
+				"weight %d exceeds the range of priorities: whenever the weight applies, the priority becomes 1 or 254", v)
 		}
 		if more := n.Args()[1:]; len(more) > 0 {
 			if s.Reverse = more[0].Text == "reverse"; !s.Reverse {
-				l.Warn(more[0], reading.DidYouMean(more[0].Text, []string{"reverse"}), "weight takes no %s: it is ignored", quote(more[0].Text))
+				l.Warn(more[0], reading.DidYouMean(more[0].Text, []string{"reverse"}),
+					"unknown option %s after the weight: it is ignored", quote(more[0].Text))
 			}
 		}
 	}
@@ -105,7 +107,7 @@ func (l *loader) scriptCommand(n *syntax.Node) (reading.Command, bool) {
 		return c, false
 	}
 	if len(more) > 0 {
-		l.Advise(more[0], c.QuoteAll(n.Keyword()), "this is not part of the command: keepalived runs %s without it", c)
+		l.Advise(more[0], c.QuoteAll(n.Keyword()), "this word is not part of the command: %s is run without it, as in keepalived", c)
 	}
 	return c, true
 }

@@ -42,11 +42,11 @@ func (l *loader) readSigning(d *draft, block *syntax.Node) {
 		case "mode":
 			mode, known := map[string]vrrp.SigningMode{"enforce": vrrp.Enforce, "permissive": vrrp.Permissive, "receive-only": vrrp.ReceiveOnly}[w.Text]
 			if d.signing.mode, d.Signing.Mode = w, mode; !known {
-				l.Warn(w, "write enforce, permissive or receive-only", "unknown mode %s: enforce is used", quote(w.Text))
+				l.Warn(w, "use enforce, permissive or receive-only", "unknown mode %s: enforce is used", quote(w.Text))
 			}
 		case "anti_replay":
 			if d.Signing.Monotonic = w.Text == "monotonic"; !d.Signing.Monotonic && w.Text != "time" {
-				l.Warn(w, "write time or monotonic", "unknown anti_replay %s: time is used", quote(w.Text))
+				l.Warn(w, "use time or monotonic", "unknown value %s for anti_replay: anti_replay time is used", quote(w.Text))
 			}
 		case "time_window":
 			if v, ok := l.Number(Warning, n.Keyword(), w, narrowestWindow, widestWindow, "it is ignored"); ok {
@@ -60,7 +60,7 @@ func (l *loader) readSigning(d *draft, block *syntax.Node) {
 func (l *loader) keyNumber(w syntax.Word) (uint8, bool) {
 	number, err := strconv.ParseUint(w.Text, 10, 8)
 	if err != nil || number == 0 {
-		l.Fail(w, "write the number first, and the same one on all nodes",
+		l.Fail(w, "put the key's number right after the keyword, and use the same number on all nodes",
 			"this is not a valid key number: keys are numbered from 1 to 255")
 		return 0, false
 	}
@@ -80,7 +80,8 @@ func (l *loader) readKey(d *draft, n *syntax.Node) {
 		l.Fail(n.Behind(), keyRemedy, "key %d has no value", number)
 	default:
 		if len(args) > 2 {
-			l.Advise(args[2], "put a key with spaces in double quotes", "key %d is one word: the text after it is ignored", number)
+			l.Advise(args[2], "put a key with spaces in double quotes",
+				"key %d must be one word: the text after the first word is ignored", number)
 		}
 		d.Signing.Keys[number], ok = l.key(number, args[1])
 	}
@@ -106,21 +107,25 @@ func (l *loader) finishSigning(d *draft) {
 	case d.signing.broken:
 		s.Active = 0
 	case s.Active == 0:
-		l.Fail(d.signing.block, "write active_key and the number of the key that signs", "auth_hmac has no active_key, so keepalived would neither sign nor verify adverts")
+		l.Fail(d.signing.block, "set active_key to the number of the key that should sign adverts",
+			"auth_hmac has no active_key, so keepalived would neither sign nor verify adverts")
 	case !d.signing.given[s.Active]:
-		l.Fail(d.signing.active, "write the number of a key in this block", "there is no key %d: keepalived would neither sign nor verify adverts", s.Active)
+		l.Fail(d.signing.active, "set active_key to the number of a key in this block",
+			"there is no key %d: keepalived would neither sign nor verify adverts", s.Active)
 		s.Active = 0
 	}
 	if d.Strict && s.Mode != vrrp.Enforce {
 		s.Mode = vrrp.Enforce
-		l.Advise(d.signing.mode, "remove it or vrrp_strict", "vrrp_strict does not allow mode %s: enforce is used", d.signing.mode.Text)
+		l.Advise(d.signing.mode, "remove either this line or vrrp_strict",
+			"vrrp_strict does not allow mode %s: enforce is used", d.signing.mode.Text)
 	}
 	if s.Window == 0 {
 		s.Window = min(max(3*d.AdvertInt.Truncate(time.Second), usualWindow), widestWindow*time.Second)
 	}
 	s.Peers = d.UnicastPeers
 	if d.family.Is6() && len(d.Addresses) > maxSigned6 {
-		l.Advise(d.signing.block, "move the others to virtual_ipaddress_excluded on all nodes, so that all advertise the same ones",
-			"with auth_hmac an advert has room for %d IPv6 addresses: the others count as excluded", maxSigned6)
+		l.Advise(d.signing.block,
+			"move the extra addresses to virtual_ipaddress_excluded on all nodes, so that every node advertises the same addresses",
+			"with auth_hmac an advert has room for %d IPv6 addresses: any further addresses are held but not advertised", maxSigned6)
 	}
 }

@@ -53,7 +53,7 @@ func TestSigning(t *testing.T) {
 		{"mode lax", "", `unknown mode "lax"`, func(*vrrp.Signing) {}},
 		{"mode permissive", "strict_mode", "does not allow mode permissive", func(*vrrp.Signing) {}},
 		{"anti_replay monotonic", "", "", func(s *vrrp.Signing) { s.Monotonic = true }},
-		{"anti_replay off", "", `unknown anti_replay "off"`, func(*vrrp.Signing) {}},
+		{"anti_replay off", "", `unknown value "off" for anti_replay`, func(*vrrp.Signing) {}},
 		{"time_window 1", "", "", func(s *vrrp.Signing) { s.Window = time.Second }},
 		{"time_window 301", "", "time_window", func(*vrrp.Signing) {}},
 		{"", "version 3\nadvert_int 2.9", "", func(s *vrrp.Signing) { s.Window = 6 * time.Second }},
@@ -110,12 +110,12 @@ func TestUnusableKey(t *testing.T) {
 		oneKey + "key 0 " + madeUpKey:             "numbered from 1 to 255",
 		oneKey + "key " + madeUpKey:               "numbered from 1 to 255",
 		oneKey + "key 2":                          "key 2 has no value",
-		oneKey + "key 2 " + madeUpKey[:31]:        "key 2 has 31 bytes",
-		oneKey + "key 2 " + madeUpKey + madeUpKey: "key 2 has 78 bytes",
+		oneKey + "key 2 " + madeUpKey[:31]:        "key 2 is 31 bytes",
+		oneKey + "key 2 " + madeUpKey + madeUpKey: "key 2 is 78 bytes",
 		oneKey + "key 2 hex:" + madeUpKey:         "characters that are not hexadecimal digits",
-		oneKey + "key 2 file:/short":              "key 2 has 9 bytes",
+		oneKey + "key 2 file:/short":              "key 2 is 9 bytes",
 		oneKey + "key 2 file:/none":               "does not exist",
-		oneKey + "key 2 file:/pipe":               "not a regular file",
+		oneKey + "key 2 file:/pipe":               "must be a regular file",
 		oneKey + "key 2 file:/":                   "cannot be used",
 		oneKey + "key 2 file:" + madeUpKey:        "not absolute",
 	} {
@@ -144,7 +144,7 @@ func TestKeyInCredentials(t *testing.T) {
 	if cfg, out := loadSigned(t, text, unit); out != "" || cfg.Instances[0].Signing.Keys[1] != madeUpKey {
 		t.Errorf("beside the unit:\n%s", out)
 	}
-	if _, out := loadSigned(t, strings.Replace(text, "file:", "", 1), unit); !strings.Contains(out, "write file: before the path") {
+	if _, out := loadSigned(t, strings.Replace(text, "file:", "", 1), unit); !strings.Contains(out, "put file: before the path") {
 		t.Errorf("without file:\n%s", out)
 	}
 	if _, out := loadSigned(t, text, in("run/credentials/keepalived.service")); !strings.Contains(out, `"`+variable+`" is not set`) || !strings.Contains(out, "LoadCredential=") {

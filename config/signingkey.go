@@ -14,7 +14,8 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-const keyRemedy = "write hex: and the output of `openssl rand -hex 32`, or file: and the full path of a file with that text"
+const keyRemedy = "use hex:DIGITS, where DIGITS is the output of `openssl rand -hex 32`, " +
+	"or file:PATH with the full path of a file that contains hex:DIGITS"
 
 // credentials is where systemd keeps the credentials of each running unit.
 const credentials = "/run/credentials/"
@@ -34,13 +35,14 @@ func (l *loader) key(number uint8, w syntax.Word) (vrrp.Key, bool) {
 	if file, is := strings.CutPrefix(text, "file:"); is {
 		read := l.keyFile(w, file)
 		if read.err != nil {
-			l.Fail(w, "write the full path of the file, and run this as root", "the file of key %d cannot be used: %v", number, read.err)
+			l.Fail(w, "use the full path of the file, and run this command as root",
+				"the file of key %d cannot be used: %v", number, read.err)
 			return "", false
 		}
 		text = strings.TrimRight(read.text, "\r\n")
 	} else if _, err := l.opt.stat(text); err == nil {
-		l.Advise(w, "write file: before the path",
-			"this text itself is used as key %d, not the contents of the file with that name", number)
+		l.Advise(w, "put file: before the path",
+			"key %d is the path of a file, but the path itself is used as the key, not the contents of the file", number)
 	}
 	if digits, is := strings.CutPrefix(text, "hex:"); is {
 		if last := len(digits) - 1; len(digits)%2 == 1 { // as in keepalived, an odd digit is a byte of its own
@@ -54,7 +56,8 @@ func (l *loader) key(number uint8, w syntax.Word) (vrrp.Key, bool) {
 		text = string(decoded)
 	}
 	if len(text) < vrrp.ShortestKey || len(text) > vrrp.LongestKey {
-		l.Fail(w, keyRemedy, "key %d has %d bytes, and needs %d to %d", number, len(text), vrrp.ShortestKey, vrrp.LongestKey)
+		l.Fail(w, keyRemedy, "key %d is %d bytes long, but must be %d to %d bytes long", number, len(text), vrrp.ShortestKey,
+			vrrp.LongestKey)
 		return "", false
 	}
 	return vrrp.Key(text), true
@@ -71,7 +74,7 @@ func (l *loader) keyFile(w syntax.Word, file string) keyFile {
 	switch {
 	case err != nil:
 	case !info.Mode().IsRegular() || info.Size() > longestKeyFile:
-		err = fmt.Errorf("it is not a regular file of at most %d bytes", longestKeyFile)
+		err = fmt.Errorf("it must be a regular file of at most %d bytes", longestKeyFile)
 	default:
 		var text []byte
 		text, err = fs.ReadFile(l.opt.files(), file[1:])

@@ -110,7 +110,7 @@ func TestLargeInputIsRefused(t *testing.T) {
 		{often + "include comment", "256 MiB"},
 		{"~SEQ(i,1,1000) a " + strings.Repeat("${i}-", 99), "256 MiB"},
 		{often + "include empty", "262144 look-ups"},
-		{often + "include d/x*", "file names to compare"},
+		{often + "include d/x*", "file names to match"},
 		{often + "}", "131072 errors and warnings"},
 		{"}\n" + strings.Repeat("zzz {\n}\n", 1<<18), "20000 unknown keywords"},
 	} {

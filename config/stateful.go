@@ -58,20 +58,20 @@ func (l *loader) readStateful(g *Guard, n *syntax.Node, w syntax.Word) bool {
 func (l *loader) readOCF(a *ocf.Agent, block *syntax.Node, w syntax.Word) {
 	named, ok := ocf.Named(w.Text)
 	if !ok {
-		l.Fail(w, "write provider and type, as in heartbeat:Filesystem", "ocf %s is not the name of an agent", quote(w.Text))
+		l.Fail(w, "use the form PROVIDER:TYPE, as in heartbeat:Filesystem", "ocf %s is not the name of an OCF agent", quote(w.Text))
 		return
 	}
 	a.Provider, a.Type = named.Provider, named.Type
 	if err := l.opt.Program(a.Path(), ""); err != nil {
-		l.Advise(w, "install the package resource-agents on the nodes", "the agent %s: %v", a.Path(), err)
+		l.Advise(w, "install the package resource-agents on the nodes", "the OCF agent %s cannot be run: %v", a.Path(), err)
 	}
 	for _, n := range l.Good(block) {
 		switch name, args := n.Head(), n.Args(); {
 		case !ocf.IsParameter(name.Text):
-			l.Fail(name, "write a name, a space and the value", "%s is not the name of a parameter", quote(name.Text))
+			l.Fail(name, "use the form NAME VALUE, with a space between the two", "%s is not the name of a parameter", quote(name.Text))
 		case len(args) != 1:
-			l.Fail(name, "write each parameter on a line of its own, and put a value with spaces in double quotes",
-				"the parameter %s takes one value", name.Text)
+			l.Fail(name, "put each parameter on a line of its own, and put a value with spaces in double quotes",
+				"the parameter %s must have exactly one value", name.Text)
 		case slices.ContainsFunc(a.Parameters, func(p ocf.Parameter) bool { return p.Name == name.Text }):
 			l.Fail(name, "remove one of the two", "%s is given twice", name.Text)
 		default:
@@ -86,20 +86,23 @@ func (l *loader) statefulComplete(name syntax.Word, g Guard, has func(keyword st
 	s, guard := g.Stateful, quote(g.Name)
 	switch {
 	case has("ocf") && byCommands:
-		l.Fail(name, "write promotable instead: the agent promotes and demotes",
+		l.Fail(name, "replace these commands with the keyword promotable, so that the agent promotes and demotes the service",
 			"guard %s has both an ocf agent and its own promote, demote or role commands", guard)
 	case g.OCF.Promotable && !has("ocf"):
-		l.Fail(name, `write promote "..." and role "..." instead`, "guard %s is promotable, but has no ocf agent", guard)
+		l.Fail(name, `replace promotable with the lines promote "COMMAND" and role "COMMAND"`,
+			"guard %s is promotable, but has no ocf agent", guard)
 	case byCommands && (!has("promote") || !has("role")):
-		l.Fail(name, `write both promote "..." and role "..."`,
+		l.Fail(name, `give the guard both promote "COMMAND" and role "COMMAND"`,
 			"guard %s has only some of the commands needed to promote its service", guard)
 	case has("rejoin") && !s.StayOut:
 		l.Fail(name, "add stay_out to the guard", "guard %s has a rejoin command, which is never run without stay_out", guard)
 	case g.Always && (g.HasRoles() || s.BeforeAddress || s.StayOut):
-		l.Fail(name, "remove run_on always: a service with roles runs on every node anyway",
-			"guard %s has run_on always, so its service does not follow the VIP", guard)
+		l.Fail(name, "remove run_on always; a service that is promoted on the holder runs on every node anyway",
+			"guard %s cannot combine run_on always with promote, promotable, before_address or stay_out, "+
+				"which need a service that follows the VIP", guard)
 	case g.MayOverlap && (g.HasRoles() || s.StayOut):
-		l.Fail(name, "remove may_overlap", "guard %s has may_overlap, which would allow two primaries", guard)
+		l.Fail(name, "remove may_overlap",
+			"guard %s combines may_overlap with promote, promotable or stay_out, which would allow two primaries at once", guard)
 	}
 }
 
@@ -109,14 +112,16 @@ func (l *loader) crossStateful() {
 		word := syntax.Word{Text: g.Name, Pos: g.Pos, Width: len(g.Name)}
 		if (g.HasRoles() || g.Stateful.StayOut) && !l.cfg.Permits() {
 			l.Fail(word, "add a witness on a third host: see docs/reference/modes.md",
-				"guard %s uses roles or stay_out, which require mode lease or mode quorum", quote(g.Name))
+				"guard %s uses promote, promotable or stay_out, which require mode lease or mode quorum", quote(g.Name))
 		}
 		if g.OCF.Promotable {
 			l.cfg.Guards[i].Stateful.Pacemaker = ocf.PacemakerPart(g.OCF.Path())
 		}
 		if part := l.cfg.Guards[i].Stateful.Pacemaker; part != "" {
-			l.Advise(word, "write promote and role commands of your own, or let the VIP follow the service: see docs/tasks/data.md",
-				"the agent of guard %s needs Pacemaker's %s, so a replica may lack data: the status is never OK, and a backup is promoted only after `solovip guard clear`", quote(g.Name), part)
+			l.Advise(word,
+				"use promote and role commands of your own, or make the VIP follow the service's own failover: see docs/tasks/data.md",
+				"the OCF agent of guard %s needs Pacemaker's %s, and without that a replica may be missing data; the status will "+
+					"therefore never be OK, and a backup is promoted only after you run `solovip guard clear`", quote(g.Name), part)
 		}
 		second := func(o Guard) bool { return o.Protects == g.Protects && o.Stateful.StayOut }
 		if g.Stateful.StayOut && slices.ContainsFunc(l.cfg.Guards[:i], second) {

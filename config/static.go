@@ -27,7 +27,7 @@ func (l *loader) readStatic(nodes []*syntax.Node) {
 				continue
 			}
 			if a.Preferred > 0 {
-				l.Advise(n.Words[0], "remove it", "preferred_lft has no effect on a static address")
+				l.Advise(n.Words[0], "remove the option", "preferred_lft has no effect on a static address")
 			}
 			on := holding.Address{
 				Prefix: a.Prefix, Interface: cmp.Or(a.Interface, l.cfg.Global.DefaultIface), Label: a.Label, Broadcast: a.Broadcast, Scope: a.Scope,
@@ -67,7 +67,7 @@ func (l *loader) knownGroup(w syntax.Word) string {
 	if slices.Contains(names, w.Text) {
 		return w.Text
 	}
-	l.Warn(w, reading.DidYouMean(w.Text, names), "there is no track_group %s: track_group is ignored", quote(w.Text))
+	l.Warn(w, reading.DidYouMean(w.Text, names), "there is no track_group %s: this option is ignored", quote(w.Text))
 	return ""
 }
 

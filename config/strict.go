@@ -70,14 +70,18 @@ func (l *loader) finishStrict(d *draft) {
 		return
 	}
 	if len(d.Addresses) == 0 && !d.noVIP {
-		l.Fail(d.name, "write virtual_ipaddress { ... }, or remove vrrp_strict", "vrrp_instance %s has no virtual_ipaddress: with vrrp_strict keepalived does not start", quote(d.Name))
+		l.Fail(d.name, "add virtual_ipaddress { ... }, or remove vrrp_strict",
+			"vrrp_instance %s has no virtual_ipaddress, which vrrp_strict requires: keepalived would not start", quote(d.Name))
 	}
 	if d.family.Is6() && len(d.Addresses) > 0 && !d.Addresses[0].Prefix.Addr().IsLinkLocalUnicast() {
-		l.Warn(d.name, "write a link-local address first", "the first address of vrrp_instance %s is not link-local, as RFC 9568 requires: it is used anyway", quote(d.Name))
+		l.Warn(d.name, "list a link-local address first",
+			"the first address of vrrp_instance %s is not link-local, although RFC 9568 requires that: the address is used anyway",
+			quote(d.Name))
 	}
 	if !d.state.Pos.IsZero() && (d.State == "MASTER") != owner {
 		d.State = map[bool]string{true: "MASTER", false: "BACKUP"}[owner]
-		l.Warn(d.state, "write state "+d.State, "with vrrp_strict only an instance with priority 255 has state MASTER: state %s is used", d.State)
+		l.Warn(d.state, "use state "+d.State,
+			"with vrrp_strict, the state must be MASTER for priority 255 and BACKUP for any other priority: state %s is used", d.State)
 	}
 	l.reset(d, !d.auth.Pos.IsZero(), "authentication", func() { d.auth = syntax.Word{} })
 	l.reset(d, d.PreemptDelay > 0, "preempt_delay", func() { d.PreemptDelay = 0 })
@@ -95,7 +99,7 @@ func (l *loader) finishStrict(d *draft) {
 	l.reset(d, d.strict.accept.Text == "accept" && !owner && version == 2 && !d.family.Is6(), "accept in version 2", func() { d.NoAccept = true })
 	d.StrictDrops = d.NoAccept && d.strict.accept.Text != "no_accept" && len(d.Addresses)+len(d.Excluded) > 0
 	if d.StrictDrops {
-		l.Advise(d.name, "remove vrrp_strict and strict_mode; if the addresses are only gateways, write no_accept in the instance",
+		l.Advise(d.name, "remove vrrp_strict and strict_mode; if the addresses are only gateways, add no_accept to the instance",
 			"vrrp_strict drops every packet to the addresses of vrrp_instance %s, as in keepalived: no client is served", quote(d.Name))
 	}
 }
@@ -104,6 +108,7 @@ func (l *loader) finishStrict(d *draft) {
 func (l *loader) reset(d *draft, given bool, what string, undo func()) {
 	if given {
 		undo()
-		l.Warn(d.name, "remove it or vrrp_strict", "vrrp_strict does not allow %s: vrrp_instance %s runs without it", what, quote(d.Name))
+		l.Warn(d.name, "remove either that setting or vrrp_strict",
+			"vrrp_strict does not allow %s: vrrp_instance %s runs without it", what, quote(d.Name))
 	}
 }

@@ -77,8 +77,9 @@ func (l *loader) trackOptions(t *trackDraft, what string, args []syntax.Word) bo
 		return true
 	}
 	if args[0].Text != "weight" || len(args) == 1 {
-		remedy := "write NAME weight NUMBER, each entry on a line of its own"
-		l.Warn(args[0], remedy, "%s %s: keepalived drops the entry because of %s", what, t.Name, quote(args[0].Text))
+		remedy := "use the form NAME or NAME weight NUMBER, and put each entry on a line of its own"
+		l.Warn(args[0], remedy, "%s %s: keepalived drops the entry, because %s after the name is not of the form weight NUMBER", what,
+			t.Name, quote(args[0].Text))
 		return false
 	}
 	if v, ok := l.Number(Warning, "weight", args[1], -254, 254, "it is ignored"); ok {
@@ -89,7 +90,8 @@ func (l *loader) trackOptions(t *trackDraft, what string, args []syntax.Word) bo
 		case "reverse", "noreverse":
 			t.Reverse, t.reverse = w.Text == "reverse", true
 		default:
-			l.Warn(w, reading.DidYouMean(w.Text, []string{"reverse", "noreverse"}), "weight takes no %s: it is ignored", quote(w.Text))
+			l.Warn(w, reading.DidYouMean(w.Text, []string{"reverse", "noreverse"}),
+				"unknown option %s after the weight: it is ignored", quote(w.Text))
 		}
 	}
 	return true
@@ -132,12 +134,13 @@ func (l *loader) finishTracks(d *draft) {
 		switch {
 		case t.Name == d.Interface && !d.NoTrackLink:
 			if t.Weight != 0 {
-				l.Warn(t.word, "remove it", "the instance tracks its own interface %s anyway, without a weight: the entry is ignored", t.Name)
+				l.Warn(t.word, "remove the entry",
+					"the instance always tracks its own interface %s without a weight, so this entry is ignored", t.Name)
 			}
 			continue
 		case t.Weight != 0 && d.Priority == 255:
 			l.Warn(t.word, "track it without a weight, so that a failure puts the instance into FAULT",
-				"the priority of %s cannot change, so the entry is ignored", owner)
+				"this entry is ignored: its weight cannot change the priority of %s", owner)
 			continue
 		}
 		d.TrackIfaces = append(d.TrackIfaces, t.Track)
@@ -181,8 +184,9 @@ func tracked[T any](l *loader, d *draft, t trackDraft, kind string, all []T, abo
 		l.Warn(t.word, reading.DidYouMean(t.Name, names), "there is no %s %s: the entry is ignored", kind, quote(t.Name))
 		l.dropped.add(d.Name, kind, t.Name, t.Pos, dropUndefined)
 	case l.places[places[i]] > l.places[block]:
-		l.Warn(t.word, "move the definition above this block, and test what happens when it fails",
-			"%s %s is defined below, at %s: the entry is ignored, as in keepalived", kind, quote(t.Name), places[i])
+		l.Warn(t.word, "move the definition above this block; it then takes effect, so test what happens when the check fails",
+			"%s %s is defined below the block that tracks it, at %s: the entry is ignored, as in keepalived", kind, quote(t.Name),
+			places[i])
 		l.dropped.add(d.Name, kind, t.Name, places[i], dropLate)
 		return -1
 	}
@@ -200,7 +204,7 @@ func (l *loader) finishFileTracks(d *draft, files []trackDraft) {
 			t.Weight, t.Reverse = f.Weight, f.Reverse
 		}
 		if fixed := l.fixed(d, t); t.Weight != 0 && fixed != "" {
-			l.Warn(t.word, "write weight 0 after it if that is intended",
+			l.Warn(t.word, "if that is intended, add weight 0 to this entry",
 				"the priority of %s cannot change: the weight is ignored, and any number except 0 in the file %s puts the instance "+
 					"into FAULT", fixed, quote(t.Name))
 			t.Weight, t.Reverse = 0, false
@@ -220,8 +224,8 @@ func (l *loader) finishProcessTracks(d *draft, list []trackDraft) {
 			t.Weight, t.Reverse = p.Weight, p.Reverse
 		}
 		if t.Weight != 0 && d.Priority == 255 {
-			l.Advise(t.word, "add weight 0 after it, so that a failure puts the instance into FAULT",
-				"the priority of %s cannot change, so the process %s has no effect", owner, quote(t.Name))
+			l.Advise(t.word, "add weight 0 to this entry, so that a failure puts the instance into FAULT",
+				"tracking the process %s has no effect: its weight cannot change the priority of %s", quote(t.Name), owner)
 			l.dropped.add(d.Name, processBlock, t.Name, t.Pos, dropWeighted)
 			continue
 		}

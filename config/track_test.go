@@ -28,7 +28,7 @@ func TestTrackersAreDefinedAbove(t *testing.T) {
 		if got := len(cfg.Instances[0].TrackScripts); got != want {
 			t.Errorf("%s\n%d tracked scripts, want %d", text, got, want)
 		}
-		if told := strings.Contains(out, "is defined below, at "); told != (want == 0) {
+		if told := strings.Contains(out, "is defined below the block that tracks it, at "); told != (want == 0) {
 			t.Errorf("%s\nfindings: %s", text, out)
 		}
 	}

@@ -46,17 +46,21 @@ func (l *loader) vmacOptions(v *vmac, args []syntax.Word) {
 		switch {
 		case w.Text == "netlink_notify_msg": // not needed: interfaces are always announced by netlink
 		case w.Text == "group":
-			l.Warn(w, "run this in a notify script: ip link set NAME group GROUP", "use_vmac group has no effect: the interface stays in the group default")
+			l.Warn(w, "run this in a notify script: ip link set NAME group GROUP",
+				"use_vmac group has no effect: the interface stays in the default group")
 			return
 		case len(long) == 6 || len(short) == 6:
 			if v.mac = w.Text; slices.Equal(short[:min(4, len(short))], []byte{0, 0, 0x5e, 0}) || slices.Equal(long[:min(4, len(long))], []byte{0, 0, 0x5e, 0}) {
 				v.mac = ""
-				l.Warn(w, "remove it", "%s is reserved for virtual routers by RFC 9568: it is ignored, and the address for virtual_router_id is used", w.Text)
+				l.Warn(w, "remove the MAC address",
+					"%s is reserved for virtual routers by RFC 9568: "+
+						"the standard MAC address for the virtual_router_id is used instead", w.Text)
 			}
 		case i == 0 && mayName(w.Text):
 			v.name = w.Text
 		default:
-			l.Warn(w, "write a name of at most 15 characters, and a MAC address", "use_vmac %s is neither a name nor a MAC address: it is ignored", quote(w.Text))
+			l.Warn(w, "use_vmac accepts an interface name of at most 15 characters, followed by a MAC address",
+				"use_vmac %s is neither a name nor a MAC address: it is ignored", quote(w.Text))
 		}
 	}
 }
@@ -69,7 +73,8 @@ func mayName(text string) bool { return len(text) <= maxLabel && !strings.Contai
 func (l *loader) linkPrefix(w syntax.Word) string {
 	const most = maxLabel - len("9.255")
 	if len(w.Text) > most || w.Text == "" {
-		l.Advise(w, fmt.Sprintf("write at most %d characters", most), "%s is too long for names of interfaces: it is ignored", quote(w.Text))
+		l.Advise(w, fmt.Sprintf("use at most %d characters", most),
+			"%s is too long as a prefix for interface names: it is ignored", quote(w.Text))
 		return ""
 	}
 	return w.Text
@@ -168,7 +173,7 @@ func (l *loader) linkName(d *draft, six bool, prefix, name string) string {
 	prefix = cmp.Or(prefix, "vrrp")
 	taken := func() bool { return name == "" || l.links[name] }
 	if name != "" && l.opt.Interface(name) {
-		l.Warn(d.name, "give use_vmac or use_ipvlan a different name, or none",
+		l.Warn(d.name, "give use_vmac or use_ipvlan a different interface name, or omit the name",
 			"this host already has an interface %s, so %s gets an interface with a different name, as in keepalived", name, d.Name)
 		name = ""
 	}

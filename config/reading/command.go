@@ -42,8 +42,9 @@ func (r *Reader) NotifyCommand(n *syntax.Node) Command {
 			group = strings.TrimPrefix(more[1].Text, ":")
 		}
 		if _, err := r.host.User(w.Text, group); err != nil {
-			r.Advise(w, "if it is an argument, "+c.QuoteAll(n.Keyword()),
-				"keepalived reads the words after the script as a user and group, finds no such user or group, and ignores the script")
+			r.Advise(w, "if this word is meant as an argument, "+c.QuoteAll(n.Keyword()),
+				"the script is ignored, as in keepalived: the words after it are read as a user and group, "+
+					"and there is no such user or group")
 			return Command{}
 		}
 		c.User = w.Text
@@ -74,15 +75,16 @@ func (r *Reader) Command(none syntax.Severity, n *syntax.Node) (c Command, more 
 	}
 	switch {
 	case err != nil:
-		effect := "it is ignored, as in keepalived"
+		effect := "the command is ignored, as in keepalived"
 		if sev == syntax.Error {
-			effect = "it cannot be run, and keepalived may crash"
+			effect = "the command cannot be run, and keepalived may crash"
 		}
 		r.Mistake(sev, n.Args()[0], "put the command in double quotes, and arguments with spaces in single quotes",
 			"the command of %s has a %v: %s", n.Keyword(), err, effect)
 		return Command{}, nil, false
 	case len(words) == 0 || len(c.Args) == 0 || c.Args[0] == "":
-		r.add(n.Keyword() == trackedScript, none, n.Args()[0], "write a command, or remove the line", "%s has no command: it is ignored", n.Keyword())
+		r.add(n.Keyword() == trackedScript, none, n.Args()[0], "add a command, or remove the line",
+			"%s has no command: it is ignored", n.Keyword())
 		return Command{}, nil, false
 	}
 	c.Text, c.Pos = words[0].Text, words[0].Pos
@@ -95,14 +97,15 @@ func (r *Reader) Command(none syntax.Severity, n *syntax.Node) (c Command, more 
 
 // adviseShell warns that a command needs a shell because of the word why. It mentions keepalived only if keepalived has the keyword.
 func (r *Reader) adviseShell(keyword string, command syntax.Word, why, shell string) {
-	remedy := "put the command in a script file, or write: " + shellRemedy(shell, command.Text)
+	remedy := "put the command in a script file, or use the form " + shellRemedy(shell, command.Text)
 	switch keyword {
 	case "start", "stop", "status", "health", "promote", "demote", "role", "rejoin", "alert":
 		r.Advise(command, "to avoid this warning, "+remedy,
 			"%s needs a shell, so solovip runs this command with %s -c", shellSign(why), shell)
 	default:
 		r.Advise(command, "to make it work in keepalived as well, "+remedy,
-			"keepalived runs no shell, so %s would not work there; solovip runs it with %s -c", shellSign(why), shell)
+			"%s needs a shell: solovip runs this command with %s -c, but keepalived runs no shell, "+
+				"so the command would not work in keepalived", shellSign(why), shell)
 	}
 }
 
@@ -131,11 +134,11 @@ func (r *Reader) Runnable(n *syntax.Node, c Command, user, effect string) bool {
 	if err == nil {
 		return true
 	}
-	remedy := "write its full path; it must exist and be executable on this host"
+	remedy := "use the full path of the program, which must exist and be executable on this host"
 	if flaw, ok := errors.AsType[*script.NotRunnableError](err); ok {
 		remedy = flaw.Remedy
 	} else if errors.Is(err, fs.ErrPermission) {
-		remedy = "run chmod +x on it, and check that the script's user may enter its directories"
+		remedy = "run chmod +x on it, and check that the user who runs the script can access its parent directories"
 	}
 	missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, exec.ErrNotFound)
 	r.add(missing && n.Keyword() == trackedScript, syntax.Warning, n.Args()[0], remedy, "%s: %v: %s", syntax.Brief(c.Args[0]), err, effect) // the same for each keyword with this program

@@ -37,7 +37,8 @@ func (r *Reader) cutNumber(keyword string, w syntax.Word, digits string) syntax.
 	}
 	number := w
 	number.Text = w.Text[:n]
-	r.Mistake(syntax.Warning, w, numberRemedy(w.Text, "write "+number.Text), "%s %s is not a number: %s is used, as in keepalived", keyword, quote(w.Text), number.Text)
+	r.Mistake(syntax.Warning, w, numberRemedy(w.Text, "change it to "+number.Text),
+		"%s %s is not a number: %s is used, as in keepalived", keyword, quote(w.Text), number.Text)
 	return number
 }
 
@@ -47,7 +48,8 @@ func (r *Reader) WholeNumber(sev syntax.Severity, keyword string, w syntax.Word,
 	negative := strings.HasPrefix(digits, "-")
 	digits = strings.TrimPrefix(digits, "-")
 	if digits == "" || len(digits) > 10 || strings.Trim(digits, "0123456789") != "" {
-		r.Mistake(sev, w, numberRemedy(w.Text, fmt.Sprintf("write a number from %d to %d", lo, hi)), "%s %s is not a number: %s", keyword, quote(w.Text), effect)
+		r.Mistake(sev, w, numberRemedy(w.Text, fmt.Sprintf("use a number from %d to %d", lo, hi)),
+			"%s %s is not a number: %s", keyword, quote(w.Text), effect)
 		return 0, false
 	}
 	for _, d := range digits {
@@ -57,7 +59,8 @@ func (r *Reader) WholeNumber(sev syntax.Severity, keyword string, w syntax.Word,
 		n = -n
 	}
 	if n < lo || n > hi {
-		r.Mistake(sev, w, fmt.Sprintf("write a number from %d to %d", lo, hi), "%s %s is not between %d and %d: %s", keyword, w.Text, lo, hi, effect)
+		r.Mistake(sev, w, fmt.Sprintf("use a number from %d to %d", lo, hi),
+			"%s %s is not between %d and %d: %s", keyword, w.Text, lo, hi, effect)
 		return 0, false
 	}
 	return n, true
@@ -73,13 +76,13 @@ func HostAddress(text string) (netip.Addr, error) {
 // numberRemedy returns the remedy for a word that is not a number: usual, unless the word shows what went wrong.
 func numberRemedy(word, usual string) string {
 	if strings.HasPrefix(word, "$") {
-		return "define " + strings.Trim(word, "${}") + " in a line before its use"
+		return "define " + strings.Trim(word, "${}") + " on an earlier line"
 	}
 	if d, err := time.ParseDuration(word); err == nil && d > 0 {
-		return "write " + InSeconds(d) + " (the value is in seconds)"
+		return "change it to " + InSeconds(d) + " (the value is in seconds)"
 	}
 	if cut := strings.TrimRight(word, "abcdefghijklmnopqrstuvwxyz;,%"); cut != word && cut != "" && strings.Trim(cut, "0123456789.") == "" {
-		return "write " + cut
+		return "change it to " + cut
 	}
 	return usual
 }
@@ -104,7 +107,8 @@ func (r *Reader) Seconds(sev syntax.Severity, keyword string, w syntax.Word, lo,
 func (r *Reader) WholeSeconds(sev syntax.Severity, keyword string, w syntax.Word, lo, hi time.Duration, effect string) (time.Duration, bool) {
 	whole, fraction, _ := strings.Cut(strings.TrimPrefix(w.Text, "+"), ".")
 	if whole+fraction == "" || len(whole) > 10 || strings.Trim(whole+fraction, "0123456789") != "" {
-		r.Mistake(sev, w, numberRemedy(w.Text, fmt.Sprintf("write a number of seconds from %s to %s", InSeconds(lo), InSeconds(hi))), "%s %s is not a time in seconds: %s", keyword, quote(w.Text), effect)
+		r.Mistake(sev, w, numberRemedy(w.Text, fmt.Sprintf("use a number of seconds from %s to %s", InSeconds(lo), InSeconds(hi))),
+			"%s %s is not a time in seconds: %s", keyword, quote(w.Text), effect)
 		return 0, false
 	}
 	micros := 0
@@ -113,7 +117,7 @@ func (r *Reader) WholeSeconds(sev syntax.Severity, keyword string, w syntax.Word
 	}
 	t := time.Duration(micros) * time.Microsecond
 	if t < lo || t > hi {
-		r.Mistake(sev, w, fmt.Sprintf("write a number of seconds from %s to %s", InSeconds(lo), InSeconds(hi)),
+		r.Mistake(sev, w, fmt.Sprintf("use a number of seconds from %s to %s", InSeconds(lo), InSeconds(hi)),
 			"%s %s is not between %s and %s seconds: %s", keyword, w.Text, InSeconds(lo), InSeconds(hi), effect)
 		return 0, false
 	}
@@ -138,7 +142,7 @@ func (r *Reader) Boolean(n *syntax.Node) (on, ok bool) {
 	case "off", "false", "no":
 		return false, true
 	}
-	r.Mistake(syntax.Warning, w, "write on or off", "%s %s is neither on nor off: it is ignored", n.Keyword(), quote(w.Text))
+	r.Mistake(syntax.Warning, w, "use on or off", "%s %s is neither on nor off: it is ignored", n.Keyword(), quote(w.Text))
 	return false, false
 }
 
@@ -148,7 +152,8 @@ func Off(value string) bool { return slices.Contains([]string{"off", "false", "n
 // Flag reads a keyword that is always on in keepalived, whatever its value is.
 func (r *Reader) Flag(n *syntax.Node) {
 	if args := n.Args(); len(args) > 0 && Off(strings.ToLower(args[0].Text)) {
-		r.Advise(args[0], "remove the line", "%s is always on, whatever its value is, as in keepalived", n.Keyword())
+		r.Advise(args[0], "to turn the setting off, remove the line",
+			"the value after %s is ignored, as in keepalived: the setting is always on if the keyword is present", n.Keyword())
 	}
 }
 
@@ -160,7 +165,8 @@ func (r *Reader) Weight(n *syntax.Node, most int, weight *int, reverse *bool) {
 	}
 	if len(args) > 1 {
 		if *reverse = args[1].Text == "reverse"; !*reverse {
-			r.Warn(args[1], DidYouMean(args[1].Text, []string{"reverse"}), "weight takes no %s: it is ignored", quote(args[1].Text))
+			r.Warn(args[1], DidYouMean(args[1].Text, []string{"reverse"}),
+				"unknown option %s after the weight: it is ignored", quote(args[1].Text))
 		}
 	}
 }

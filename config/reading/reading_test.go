@@ -72,7 +72,7 @@ track_file empty {
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
-	expect(t, r, `track_file "new" is defined twice`, `track_file "empty" has no file`)
+	expect(t, r, `track_file "new" is defined twice`, `track_file "empty" does not specify a file`)
 }
 
 // TestScriptRules: with enable_script_security a script that others can change does not run as root. Without, it runs,
@@ -87,8 +87,8 @@ func TestScriptRules(t *testing.T) {
 		{"", "", true, []string{"notify_up runs as root, and other users can change"}},
 		{"script_user root\n", "root", true, []string{"notify_up runs as root, and other users can change"}},
 		{"script_user root\nenable_script_security\n", "root", false, []string{"notify_up is not run as root", "notify_down is not run as root"}},
-		{"enable_script_security\n", "", false, []string{"scripts without a user are not run"}},
-		{"script_user nobody\n", "", false, []string{"not there: scripts without a user are not run"}},
+		{"enable_script_security\n", "", false, []string{"scripts that do not specify a user of their own are not run"}},
+		{"script_user nobody\n", "", false, []string{"not there: scripts that do not specify a user of their own are not run"}},
 	} {
 		r, nodes := read(t, tt.rules+notify)
 		scripts := slices.DeleteFunc(nodes, r.ScriptRule)

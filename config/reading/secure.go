@@ -27,7 +27,7 @@ func (r *Reader) ScriptRule(n *syntax.Node) bool {
 	switch n.Keyword() {
 	case "script_user":
 		r.rules.named = n.Args()[0]
-		if user, ok := r.User(n.Args(), "scripts without a user are not run"); ok {
+		if user, ok := r.User(n.Args(), "scripts that do not specify a user of their own are not run"); ok {
 			r.rules.user, r.rules.noUser = user, ""
 		} else {
 			r.rules.noUser, r.rules.told = "script_user", true
@@ -84,12 +84,12 @@ func (r *Reader) MayRun(n *syntax.Node, c Command, user, effect string) bool {
 	case !rules.secure.Pos.IsZero():
 		r.Advise(n.Args()[0],
 			"make the file and its parent directories owned and writable only by root, or run the script as a different user",
-			"%s is not run as root: %v: %s", n.Keyword(), err, effect)
+			"%s is not run as root, because other users could change what it does (%v): %s", n.Keyword(), err, effect)
 		return false
 	case !rules.warned && !errors.Is(err, fs.ErrNotExist):
 		rules.warned = true
-		r.Advise(n.Args()[0], "make the file and its parent directories owned by root; enable_script_security in global_defs prevents "+
-			"such scripts from running",
+		r.Advise(n.Args()[0], "make root the owner of the file and its parent directories; to prevent such scripts from running, "+
+			"add enable_script_security to global_defs",
 			"%s runs as root, and other users can change what it does: %v", n.Keyword(), err)
 	}
 	return true
@@ -109,7 +109,7 @@ func (r *Reader) reportNoUser() {
 		at = r.rules.secure
 	}
 	r.Warn(at, "set script_user to a user that exists on this host (root, if the scripts need it)",
-		"%s: scripts without a user are not run, as in keepalived", r.rules.noUser)
+		"%s: scripts that do not specify a user of their own are not run, as in keepalived", r.rules.noUser)
 }
 
 // isRoot reports whether a "user[:group]" is root. An empty user is root too.
@@ -131,7 +131,7 @@ func (r *Reader) OwnProgram(w syntax.Word, what string, args []string) {
 	}
 	if err := r.host.Safe(args); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		r.Fail(w, "make the file and its parent directories owned and writable only by root",
-			"%s runs as root, and enable_script_security forbids it: %v", what, err)
+			"%s would run as root, which enable_script_security forbids because other users could change what it does: %v", what, err)
 	}
 }
 

@@ -50,7 +50,8 @@ func (r *Reader) trackFile(block *syntax.Node, name syntax.Word) TrackFile {
 		}
 	}
 	if f.Path == "" {
-		r.Warn(name, `write file "/path/to/file"`, "track_file %s has no file: keepalived removes it", quote(name.Text))
+		r.Warn(name, `add this line to the block: file "/path/to/file"`,
+			"track_file %s does not specify a file: keepalived ignores the block", quote(name.Text))
 	}
 	return f
 }

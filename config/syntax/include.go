@@ -69,10 +69,12 @@ func (l *lexer) include(src *source, t text) bool {
 	in := inclusion{l, src, t.s[:end], strict, t.slice(end, len(t.s)).trim()}
 	switch names := braces(in.pattern.s); {
 	case src.depth+1 > maxIncludeDepth:
-		in.add(Error, fmt.Sprintf("includes are nested more than %d files deep", maxIncludeDepth), "a file includes itself, or a file that includes it")
+		in.add(Error, fmt.Sprintf("includes are nested more than %d files deep", maxIncludeDepth),
+			"look for a file that includes itself, directly or through other files")
 		l.giveUp()
 	case len(names) > maxFiles:
-		in.add(Error, fmt.Sprintf("the braces result in more than %d names", maxFiles), "write a pattern with *")
+		in.add(Error, fmt.Sprintf("the braces in this include pattern expand to more than %d file names", maxFiles),
+			"use a * wildcard instead")
 		l.giveUp()
 	default:
 		in.read(in.find(names))
@@ -105,12 +107,12 @@ func (in inclusion) find(alternatives []string) (files []string) {
 		case wild && in.strict.wildcard:
 			in.add(Error, fmt.Sprintf("%s finds no file that matches %q", in.word, pattern), "")
 		case !wild:
-			remedy := "relative names start at the directory of the file with the include"
+			remedy := "check the path: a relative path starts at the directory of the file that contains the include line"
 			if strings.HasPrefix(pattern, "/") {
 				remedy = "create the file, or remove the include"
 			}
 			if strings.ContainsAny(pattern, `"' `) {
-				remedy = "an include takes one name without quotes: the rest of the line is the name"
+				remedy = "give one file name without quotes, because include treats the whole rest of the line as the name"
 			}
 			in.lacks(in.strict.match, pattern, fmt.Sprintf("%s finds no file %q", in.word, pattern), remedy)
 		}
@@ -130,8 +132,8 @@ func (in inclusion) read(files []string) {
 		l.work.lookups++
 		full := l.resolve(src, name)
 		if slices.ContainsFunc(l.stack[:bottom], func(s *source) bool { return s.path == full && s.next > 0 }) {
-			in.add(Error, fmt.Sprintf("%s %s: the file includes itself: keepalived would read it in an endless loop",
-				in.word, name), "remove it here, or write a pattern that does not match this file")
+			in.add(Error, fmt.Sprintf("%s %s: the file includes itself, so keepalived would read it in an endless loop",
+				in.word, name), "remove this include line, or use a pattern that does not match this file")
 			if l.circles++; l.circles >= maxCircles {
 				l.giveUp()
 				return
@@ -140,14 +142,16 @@ func (in inclusion) read(files []string) {
 		}
 		switch skipped := l.skipped(full); {
 		case skipped != "" && l.opt.Skips:
-			in.lacks(in.strict.readable, name, fmt.Sprintf("include %s: it is %s, so it is skipped, as in keepalived", name, skipped), "")
+			in.lacks(in.strict.readable, name,
+				fmt.Sprintf("include %s: this file is skipped, as in keepalived, because it is %s", name, skipped), "")
 			continue
 		case skipped == executable:
-			in.add(Warning, fmt.Sprintf("include %s: it is executable: solovip reads it, and keepalived skips it", name), "run chmod -x on the file; move it away only if it is not meant to be read")
+			in.add(Warning, fmt.Sprintf("include %s: the file is executable, so keepalived would skip it, but solovip reads it", name),
+				"run chmod -x on the file, or move the file elsewhere if it is not meant to be read")
 		}
 		switch err := l.open(show(src, name), full, src.depth+1); {
 		case remedyFor(err, "") != "":
-			in.add(Error, fmt.Sprintf("include %s: %v: the rest is not read", name, err), remedyFor(err, ""))
+			in.add(Error, fmt.Sprintf("include %s: %v: the rest of the configuration is not read", name, err), remedyFor(err, ""))
 			l.giveUp()
 			return
 		case err != nil:

@@ -66,7 +66,7 @@ func (l *lexer) excess() string {
 	case l.work.lookups > maxLookups:
 		return fmt.Sprintf("%d look-ups of included files", maxLookups)
 	case l.work.matches > maxMatches:
-		return fmt.Sprintf("%d file names to compare with patterns", maxMatches)
+		return fmt.Sprintf("%d file names to match against include patterns", maxMatches)
 	case len(l.report.Findings) > maxFindings:
 		return fmt.Sprintf("%d errors and warnings", maxFindings)
 	}
@@ -77,8 +77,8 @@ func (l *lexer) excess() string {
 func (l *lexer) refuseExcess(src *source, excess string) {
 	l.report.Add(Finding{
 		Pos:    Pos{File: src.name, Line: max(src.next, 1), Col: 1},
-		Text:   "more than " + excess + ": the rest is not read",
-		Remedy: "correct any ~SEQ, definition or include that repeats too much; otherwise " + divide,
+		Text:   "the configuration has more than " + excess + ": the rest is not read",
+		Remedy: "look for a ~SEQ, a $NAME definition or an include that is repeated too often; otherwise " + divide,
 	})
 	l.giveUp()
 }

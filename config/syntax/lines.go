@@ -174,7 +174,8 @@ func (l *lexer) tooDeep(it item) bool {
 func (l *lexer) endless(t text) {
 	pos, via := t.at(0)
 	l.report.Add(Finding{
-		Pos: pos, Via: via, Text: "this definition refers to itself, or to too many other definitions: the line is skipped",
+		Pos: pos, Via: via,
+		Text:   "a $NAME definition in this line refers to itself, or to too many other definitions: the line is skipped",
 		Remedy: "remove the circular reference",
 	})
 	l.circles++
@@ -233,8 +234,8 @@ func (l *lexer) define(src *source, it item, name string, value text) {
 		pos, via := first.at(0)
 		l.report.Add(Finding{
 			Pos: pos, Via: via, Width: len([]rune(first.s)),
-			Text:   "text after the = of a multi-line definition: keepalived drops the other lines",
-			Remedy: fmt.Sprintf(`nothing but a backslash may follow: $%s= \`, name),
+			Text:   "there is text after the = of a multi-line definition, so keepalived drops the remaining lines of the definition",
+			Remedy: fmt.Sprintf(`move the text to the next line, and leave only a backslash after the equals sign: $%s= \`, name),
 		})
 		def.lines = []text{first}
 	}
@@ -298,8 +299,8 @@ func (l *lexer) substitute(src *source, t text, kept bool) (out text, more []tex
 				pos, via := tail.trim().at(0)
 				l.report.Add(Finding{
 					Pos: pos, Via: via, Severity: Warning,
-					Text:   fmt.Sprintf("text after the multi-line definition %s: keepalived would drop it", t.s[i:end]),
-					Remedy: "give the definition a line of its own",
+					Text:   fmt.Sprintf("keepalived would drop the text after the multi-line definition %s", t.s[i:end]),
+					Remedy: "put the definition on a line of its own",
 				})
 			}
 			var lines []text
@@ -345,8 +346,8 @@ func (l *lexer) lookup(src *source, t text, i int) (value []text, end int, ok bo
 			pos, via := t.at(i)
 			l.report.Add(Finding{
 				Pos: pos, Via: via, Severity: Warning, Width: n + 1, Unexpanded: true,
-				Text:   fmt.Sprintf("$%s is not replaced, because %q follows it", s[:n], s[n:n+1]),
-				Remedy: fmt.Sprintf("write ${%s}", s[:n]),
+				Text:   fmt.Sprintf("$%s is not replaced with its value, because %q follows it", s[:n], s[n:n+1]),
+				Remedy: fmt.Sprintf("write ${%s} instead", s[:n]),
 			})
 		}
 		return nil, 0, false
@@ -376,8 +377,8 @@ func (l *lexer) value(src *source, t text, i int, name, args string) ([]text, bo
 		if !ok {
 			l.report.Add(Finding{
 				Pos: pos, Via: via, Width: len(name) + len(args) + 3,
-				Text:   "bad range in ${_RANDOM" + args + "}",
-				Remedy: "write ${_RANDOM}, ${_RANDOM MIN} or ${_RANDOM MIN MAX}; numbers from 0 on",
+				Text:   "the range in ${_RANDOM" + args + "} is not valid",
+				Remedy: "use ${_RANDOM}, ${_RANDOM MIN} or ${_RANDOM MIN MAX}, with whole numbers of 0 or more",
 			})
 		}
 		word = strconv.Itoa(l.opt.Random(lo, hi))
@@ -387,7 +388,8 @@ func (l *lexer) value(src *source, t text, i int, name, args string) ([]text, bo
 		if !ok || strings.ContainsAny(v, "\n\x00") {
 			remedy := "set it for the daemon, for example with Environment= in its systemd unit"
 			if variable == "CREDENTIALS_DIRECTORY" {
-				remedy = "give the daemon's unit a LoadCredential= line; while that unit is stopped, set the variable for this command"
+				remedy = "add a LoadCredential= line to the daemon's systemd unit; if that unit is stopped, " +
+					"set the variable yourself when you run this command"
 			}
 			l.report.Add(Finding{
 				Pos: pos, Via: via, Width: len(name) + len(args) + 3,

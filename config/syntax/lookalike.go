@@ -100,12 +100,12 @@ func (l *lexer) note(src *source, odd []oddity) {
 func (l *lexer) reportOddities(minor func(*oddity) bool) {
 	slices.SortStableFunc(l.odd, func(a, b *oddity) int { return cmp.Compare(b.count, a.count) })
 	for _, o := range l.odd {
-		times := "once in this file"
+		times := "appears once in this file"
 		if o.count > 1 {
-			times = fmt.Sprintf("%d times in this file, first here", o.count)
+			times = fmt.Sprintf("appears %d times in this file, first here", o.count)
 		}
 		_, as := lookalike(o.r, "", false)
-		f := Finding{Pos: o.first, Mistake: !o.mild, Text: fmt.Sprintf("a %s (U+%04X), %s: ", o.name, o.r, times)}
+		f := Finding{Pos: o.first, Mistake: !o.mild, Text: fmt.Sprintf("a %s (U+%04X) %s: ", o.name, o.r, times)}
 		if o.name[0] == 'i' {
 			f.Text = "an" + f.Text[1:]
 		}
@@ -116,19 +116,19 @@ func (l *lexer) reportOddities(minor func(*oddity) bool) {
 		switch as {
 		case " ":
 			f.Text += notAs + "space, so words run together"
-			f.Remedy = "pasted from a web page: replace it by a plain space"
+			f.Remedy = "replace it with a plain space (it was probably pasted from a web page)"
 		case "":
-			f.Text += "it becomes part of the word beside it"
+			f.Text += "keepalived reads it as part of the adjacent word"
 			f.Remedy = "delete it"
 			if o.r == '\ufeff' {
-				f.Remedy += ": save the file as UTF-8 without a byte order mark"
+				f.Remedy += " by saving the file as UTF-8 without a byte order mark"
 			}
 		case `"`, "'":
 			f.Text += notAs + "quote, so the text is split at its spaces"
-			f.Remedy = "typographic quotes, pasted from a web page or a word processor: write " + as + " instead"
+			f.Remedy = "replace it with a plain " + as + " (it was probably pasted from a web page or a word processor)"
 		default:
 			f.Text += notAs + fmt.Sprintf("%q", as)
-			f.Remedy = fmt.Sprintf("written with an input method for Chinese or Japanese: write %s instead", as)
+			f.Remedy = fmt.Sprintf("replace it with a plain %s (it was probably typed with a Chinese or Japanese input method)", as)
 		}
 		l.report.Add(f)
 	}

@@ -415,8 +415,8 @@ func (p *parser) openUnopened() {
 	last := n.Words[len(n.Words)-1]
 	f := Finding{
 		Pos: last.Pos, Via: last.Via, Width: last.Width, Severity: Warning,
-		Text: fmt.Sprintf("{ is missing after %q", n.title()), Remedy: "add the brace; solovip and keepalived read the block as if it " +
-			"were there",
+		Text:   fmt.Sprintf("{ is missing after %q", n.title()),
+		Remedy: "add the brace; until then, solovip and keepalived read the block as if the brace were there",
 	}
 	if slices.Contains(p.opt.Strict, append(p.path(), n.Keyword())[0]) {
 		f.Severity = Error
@@ -450,7 +450,8 @@ func (p *parser) missing(n *Node, level int, block bool) {
 	pos, via := n.line.at(0)
 	f := Finding{
 		Pos: pos, Via: via, Of: o.Pos(), Width: n.Words[0].Width, Mistake: true,
-		Text:   fmt.Sprintf("} is missing before %q: the block %q of line %d is still open", n.Keyword(), o.title(), o.Pos().Line),
+		Text: fmt.Sprintf("} is missing before %q: the block %q that begins on line %d is still open", n.Keyword(), o.title(),
+			o.Pos().Line),
 		Remedy: fmt.Sprintf("close the block that begins at %s", o.Pos()),
 	}
 	strict := slices.Contains(p.opt.Strict, p.blocks[0].Keyword())
@@ -493,8 +494,9 @@ func (p *parser) openBlock(pos, via Pos) {
 	n.Block, n.Open = true, pos
 	if len(p.blocks) >= maxNesting {
 		p.report.Add(Finding{
-			Pos: pos, Via: via, Text: fmt.Sprintf("blocks more than %d deep: the rest is not read", maxNesting),
-			Remedy: "a } is missing somewhere above",
+			Pos: pos, Via: via,
+			Text:   fmt.Sprintf("blocks are nested more than %d deep: the rest of the configuration is not read", maxNesting),
+			Remedy: "look for a missing } above this line",
 		})
 		p.giveUp()
 	}
@@ -516,10 +518,14 @@ func (p *parser) closeBlock(pos Pos) {
 	p.uneven = true
 	p.surplus++
 	// keepalived ignores this }. If an earlier } is the wrong one, the caller reports each statement that is lost.
-	f := Finding{Pos: pos, Severity: Warning, Mistake: true, Text: "} without an open block", Remedy: "remove it, or write the { it belongs to"}
+	f := Finding{
+		Pos: pos, Severity: Warning, Mistake: true,
+		Text: "this } does not close any block", Remedy: "remove it, or add the matching {",
+	}
 	if p.shut != nil {
-		f.Text = fmt.Sprintf("} too many: the last block, %q of line %d, was closed in line %d", p.shut.title(), p.shut.Pos().Line, p.shut.Close.Line)
-		f.Remedy = "remove one of the two, or write the { that is missing between them"
+		f.Text = fmt.Sprintf("there is one } too many: the previous block (%q, line %d) was already closed on line %d", p.shut.title(),
+			p.shut.Pos().Line, p.shut.Close.Line)
+		f.Remedy = "remove one of the two closing braces, or add the { that is missing between them"
 		if slices.Contains(p.opt.Strict, p.shut.Keyword()) {
 			f.Severity = Error
 		}
@@ -543,13 +549,14 @@ func (p *parser) end() {
 	n, inner := open[0], open[len(open)-1]
 	f := Finding{
 		Pos: n.Pos(), Width: n.Words[0].Width, Severity: Warning,
-		Text:   fmt.Sprintf("} is missing: the block %q is open at the end of the file (line %d)", n.title(), p.last.Line),
-		Remedy: "write a } where the block ends",
+		Text:   fmt.Sprintf("} is missing: the block %q is still open at the end of the file (line %d)", n.title(), p.last.Line),
+		Remedy: "add a } where the block ends",
 	}
 	if inner != n {
-		f.Text = fmt.Sprintf("%d } are missing: the blocks from %q to %q of line %d are open at the end of the file (line %d)",
+		f.Text = fmt.Sprintf("%d closing braces are missing: "+
+			"the nested blocks from %q down to %q (line %d) are still open at the end of the file (line %d)",
 			len(open), n.title(), inner.title(), inner.Pos().Line, p.last.Line)
-		f.Remedy = "write a } where each block ends"
+		f.Remedy = "add a } where each block ends"
 	}
 	if slices.Contains(p.opt.Strict, n.Keyword()) {
 		f.Severity = Error

@@ -49,14 +49,14 @@ func remedyFor(err error, other string) string {
 }
 
 // divide is the remedy for a configuration that is too large.
-const divide = "check that this is the right file, or divide the configuration among several pairs of hosts"
+const divide = "check that this is the right file, or split the configuration across several pairs of hosts"
 
 // open reads the file at fspath and makes it the current source.
 func (l *lexer) open(name, fspath string, depth int) error {
 	lines, ok := l.files[fspath]
 	if !ok {
 		if len(l.files) >= maxFiles {
-			return refusalError{fmt.Sprintf("more than %d files", maxFiles), "put several blocks into one file"}
+			return refusalError{fmt.Sprintf("the configuration consists of more than %d files", maxFiles), "merge some included files"}
 		}
 		var err error
 		if lines, err = l.readLines(name, fspath); err != nil {
@@ -88,7 +88,7 @@ func (l *lexer) readLines(name, fspath string) ([]string, error) {
 	}
 	switch l.size += data.Len(); {
 	case l.size > maxTotalBytes:
-		return nil, refusalError{"more than 64 MiB in all files", divide}
+		return nil, refusalError{"the configuration files add up to more than 64 MiB", divide}
 	case isUTF16(data.Bytes()):
 		return nil, refusalError{"the file is saved as UTF-16", "save it as UTF-8: iconv -f UTF-16 -t UTF-8"}
 	}
@@ -110,11 +110,14 @@ func (l *lexer) split(name, data string) ([]string, error) {
 		data = strings.NewReplacer("\r", "\n").Replace(strings.ReplaceAll(data, "\r\n", "\n"))
 		l.report.Add(Finding{
 			Pos: Pos{File: name, Line: 1, Col: 1}, Severity: Warning,
-			Text: "the lines of this file end with CR alone: solovip reads them as intended, and keepalived as one line", Remedy: "save it with LF line ends",
+			Text: "the lines of this file end with CR alone, without LF: solovip reads them as intended, " +
+				"but keepalived reads them as one line",
+			Remedy: "save the file with Unix (LF) line endings",
 		})
 	}
 	if l.listed += strings.Count(data, "\n"); l.listed > max(l.opt.MaxLines, defaultMaxLines) {
-		return nil, refusalError{fmt.Sprintf("more than %d lines", max(l.opt.MaxLines, defaultMaxLines)), divide}
+		why := fmt.Sprintf("the configuration files add up to more than %d lines", max(l.opt.MaxLines, defaultMaxLines))
+		return nil, refusalError{why, divide}
 	}
 	lines := strings.Split(data, "\n")
 	if lines[len(lines)-1] == "" {
@@ -150,13 +153,16 @@ func (l *lexer) physical(src *source) (t text, goesOn bool) {
 	l.checkLength(t, raw, indent+end, pos)
 	if _, hidden, _ := strings.Cut(raw[indent+end:], "\r"); strings.Trim(hidden, blanks) != "" {
 		l.report.Add(Finding{
-			Pos: pos, Severity: Warning, Text: "a comment has a CR, which does not end a line: the text after it is a part of the comment", Remedy: "save the file with LF line ends",
+			Pos: pos, Severity: Warning,
+			Text: "this comment contains a carriage return (CR), which does not end the line: " +
+				"the text after the CR is still part of the comment",
+			Remedy: "save the file with Unix (LF) line endings",
 		})
 	}
 	if i := strings.IndexByte(t.s, 0); i >= 0 {
 		if strings.Trim(t.s[i:], blanks+"\x00") != "" {
 			l.report.Add(Finding{
-				Pos: pos, Severity: l.loss(t), Text: "line with a NUL byte: keepalived drops the text after it",
+				Pos: pos, Severity: l.loss(t), Text: "this line contains a NUL byte: keepalived drops the text after that byte",
 				Remedy: "rewrite the line; the file may be damaged, or may not be a text file",
 			})
 		}
@@ -202,8 +208,9 @@ func (l *lexer) checkLength(t text, raw string, end int, pos Pos) {
 	}
 	f := Finding{
 		Pos: pos, Width: 1, Severity: l.loss(t),
-		Text:   fmt.Sprintf("line of %d bytes: keepalived reads what follows byte %d as another line", len(statement), keepalivedLine),
-		Remedy: "break it up, or use a definition ($NAME=...)",
+		Text: fmt.Sprintf("this line of %d bytes is too long: keepalived reads everything after byte %d as a separate line",
+			len(statement), keepalivedLine),
+		Remedy: "split the line, or shorten it with a definition ($NAME=...)",
 	}
 	switch again := (end/keepalivedLine + 1) * keepalivedLine; { // where keepalived no longer sees a comment
 	case tooLong:
@@ -212,8 +219,9 @@ func (l *lexer) checkLength(t text, raw string, end int, pos Pos) {
 		if !l.inside || again >= len(raw) || !strings.ContainsAny(raw[again:], "{}") {
 			return
 		}
-		f.Text = fmt.Sprintf("comment with a brace after byte %d of the line: keepalived reads it as a brace", again)
-		f.Remedy, f.Severity = "break the comment up", Error
+		f.Text = fmt.Sprintf("this comment contains a brace after byte %d, where keepalived splits the line: "+
+			"keepalived reads it as a real brace", again)
+		f.Remedy, f.Severity = "split the comment into shorter lines", Error
 	}
 	l.report.Add(f)
 }
@@ -340,7 +348,7 @@ func (l *lexer) uncommented(t text) text {
 			l.report.Add(Finding{
 				Pos: pos, Via: via, Severity: Warning,
 				Text:   fmt.Sprintf("a comment begins at this %c, as in keepalived: the text after it is ignored", c),
-				Remedy: fmt.Sprintf(`remove that text, or put the value in double quotes on all nodes, as in "a%cb"`, c),
+				Remedy: fmt.Sprintf(`remove the ignored text, or put the value in double quotes on all nodes, as in "a%cb"`, c),
 			})
 			return t.slice(0, i).trim()
 		}

@@ -65,7 +65,7 @@ func (l *lexer) repeatLine(src *source, it item) {
 	open := strings.IndexByte(t.s, '(')
 	closing := strings.IndexByte(t.s, ')')
 	if open < 0 || closing < open || len(more) > 0 {
-		fail(word+" without parentheses", usage(word))
+		fail(word+" needs its arguments between ( and )", usage(word))
 		return
 	}
 	suffix := strings.Trim(t.s[4:open], blanks)
@@ -90,9 +90,9 @@ func (l *lexer) repeatLine(src *source, it item) {
 // usage returns the remedy for an invalid directive.
 func usage(word string) string {
 	if word == "~LST" {
-		return "write ~LST(NAME,VALUE,...) or ~LST({NAME,NAME},{VALUE,VALUE},...), without quotes"
+		return "use the form ~LST(NAME,VALUE,...) or ~LST({NAME,NAME},{VALUE,VALUE},...), without quotes"
 	}
-	return "write ~SEQ(NAME,[START,[STEP,]]END), whole numbers; ~SEQx counts in hexadecimal"
+	return "use the form ~SEQ(NAME,[START,[STEP,]]END) with whole numbers, or ~SEQx to count in hexadecimal"
 }
 
 // substituteArgs replaces definitions only in the parentheses. The rest of the line is processed for each value.
@@ -109,7 +109,7 @@ func (l *lexer) substituteArgs(src *source, t text) (out text, more []text, ok b
 func parseSeq(args string, hex bool) (r *repeat, why string) {
 	fields := strings.Split(args, ",")
 	if len(fields) < 2 || len(fields) > 4 {
-		return nil, fmt.Sprintf("%d arguments instead of 2 to 4", len(fields))
+		return nil, fmt.Sprintf("expected 2 to 4 arguments, but found %d", len(fields))
 	}
 	name := strings.Trim(fields[0], blanks)
 	if name == "" || nameLen(name) != len(name) {
@@ -135,7 +135,7 @@ func parseSeq(args string, hex bool) (r *repeat, why string) {
 	}
 	if len(n) == 3 {
 		if n[1] == 0 || (n[1] > 0) != (r.step > 0) && r.next != r.end {
-			return nil, fmt.Sprintf("step %d does not lead from %d to %d", n[1], r.next, r.end)
+			return nil, fmt.Sprintf("cannot count in steps of %d from %d to %d", n[1], r.next, r.end)
 		}
 		r.step = n[1]
 	}
@@ -163,7 +163,7 @@ func parseList(args string) (r *repeat, why string) {
 		rest = strings.Trim(after[1:], blanks)
 	}
 	if len(groups) < 2 {
-		return nil, "no values"
+		return nil, "the list has no values"
 	}
 	r = &repeat{names: groups[0], list: groups[1:]}
 	for _, name := range r.names {
@@ -173,7 +173,7 @@ func parseList(args string) (r *repeat, why string) {
 	}
 	for _, values := range r.list {
 		if len(values) > len(r.names) {
-			return nil, fmt.Sprintf("%d values for %d names", len(values), len(r.names))
+			return nil, fmt.Sprintf("there are more values (%d) than names (%d)", len(values), len(r.names))
 		}
 	}
 	return r, ""

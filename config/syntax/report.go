@@ -85,7 +85,7 @@ func (r *Report) Trim() {
 	})
 	for _, s := range []Severity{Error, Warning} {
 		if count[s] > keptFindings {
-			r.Add(Finding{Severity: s, Text: fmt.Sprintf("there are %d more %vs", count[s]-keptFindings, s)})
+			r.Add(Finding{Severity: s, Text: fmt.Sprintf("there are %d more %vs, which are not listed", count[s]-keptFindings, s)})
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestAsPeopleSaveAndNest(t *testing.T) {
 	const two = "$A=\\\na \\\nb\n"
 	for name, c := range map[string]struct{ text, want, finding string }{
 		"CR line ends":             {"! note\ra 1\rb 2\r", "[a][1] [b][2]", "warning: the lines of this file end with CR alone"},
-		"a CR in a comment":        {"a 1\n# note\rb 2\nc\n", "[a][1] [c]", "warning: a comment has a CR"},
+		"a CR in a comment":        {"a 1\n# note\rb 2\nc\n", "[a][1] [c]", "warning: this comment contains a carriage return"},
 		"UTF-16":                   {"\xff\xfea\x00\n\x00", "", "error: open /etc/k/k.conf: the file is saved as UTF-16"},
 		"UTF-16 without its mark":  {strings.Repeat("a\x00\n\x00", 9), "", "saved as UTF-16"},
 		"a wide space in GBK":      {"a\xa1\xa11\n", "[a][1]", "ideographic space in GBK"},
@@ -32,7 +32,8 @@ func TestAsPeopleSaveAndNest(t *testing.T) {
 		"a space in Latin-1":       {"a\xa01\n", "[a][1]", "no-break space in Latin-1"},
 		"a definition that begins": {two + "$B=\\\n$A \\\nc\n$B\n", "[a] [b] [c]", ""},
 		"~SEQ in a definition":     {"$A=\\\na${I} \\\nb${I}\n$B=~SEQ(I,2) $A\n$B\n", "[a1] [b1] [a2] [b2]", ""},
-		"too many lines":           {strings.Repeat("\n", defaultMaxLines+1), "", "error: open /etc/k/k.conf: more than 2097152 lines"},
+		"too many lines": {strings.Repeat("\n", defaultMaxLines+1), "",
+			"error: open /etc/k/k.conf: the configuration files add up to more than 2097152 lines"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tree, report := parse(c.text)
@@ -54,10 +55,13 @@ func TestIncludesLoseNothingInSilence(t *testing.T) {
 		skips         bool
 		want, finding string
 	}{
-		"too many":           {many, false, "", "error: include d/999.conf: more than 4096 files"},
-		"too large":          {one(strings.Repeat("a", maxTotalBytes), 0o644), false, "", "error: include d/a.conf: more than 64 MiB"},
-		"executable":         {one("a", 0o645), false, "[a]", "warning: include d/a.conf: it is executable: solovip reads it"},
-		"executable, skips":  {one("a", 0o744), true, "", "warning: include d/a.conf: it is executable, so it is skipped"},
+		"too many": {many, false, "", "error: include d/999.conf: the configuration consists of more than 4096 files"},
+		"too large": {one(strings.Repeat("a", maxTotalBytes), 0o644), false, "",
+			"error: include d/a.conf: the configuration files add up to more than 64 MiB"},
+		"executable": {one("a", 0o645), false, "[a]",
+			"warning: include d/a.conf: the file is executable, so keepalived would skip it, but solovip reads it"},
+		"executable, skips": {one("a", 0o744), true, "",
+			"warning: include d/a.conf: this file is skipped, as in keepalived, because it is executable"},
 		"not regular, skips": {one("a", fs.ModeNamedPipe), true, "", "it is not a regular file"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -45,7 +45,7 @@ func splitWords(out []Word, t text) []Word {
 }
 
 // ErrQuote is returned for a command that has an open quote or ends in a backslash.
-var ErrQuote = errors.New("quote that is not closed, or backslash at the end")
+var ErrQuote = errors.New("quote that is not closed, or a backslash at the end")
 
 // Script splits the statement after its keyword as keepalived does for commands. Text in single or double
 // quotes is joined with the text next to it, and backslashes escape characters. The first word is the command

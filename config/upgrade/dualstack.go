@@ -51,15 +51,16 @@ func isIPv6(in config.Instance) bool {
 func (w *writer) writeGroups() {
 	for _, g := range w.groups {
 		w.line("")
-		w.line("# The scripts of %s start the same service, for IPv4 and IPv6. In this group they move together,", strings.Join(g.Instances, " and "))
-		w.line("# so that both families are where the service runs. A fault of one of them moves all.")
+		w.line("# The scripts of %s start the same service, for IPv4 and IPv6. This group makes the instances fail over",
+			strings.Join(g.Instances, " and "))
+		w.line("# together, so that all their VIPs are on the node that runs the service. A fault in one instance moves all of them.")
 		w.line("vrrp_sync_group %s {", g.Name)
 		w.line("    group {")
 		for _, in := range g.Instances {
 			w.line("        %s", quoted(in))
 		}
 		w.line("    }")
-		w.line("    sync_group_tracking_weight    # the weights of their checks still count")
+		w.line("    sync_group_tracking_weight    # keeps the weights of the instances' checks in effect")
 		w.line("}")
 	}
 }

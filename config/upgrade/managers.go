@@ -31,7 +31,7 @@ var managers = []manager{ //nolint:gochecknoglobals // a table
 		guard: []string{
 			`start "PROGRAM up -d NAME"`, `stop "PROGRAM stop -t 5 NAME"`, running("PROGRAM ps -q --status running NAME"), "stop_timeout 7",
 		},
-		atBoot: `write restart: "no" in its compose file`,
+		atBoot: `set restart: "no" in its compose file`,
 	},
 	{
 		verb:  syntax.Pattern(`((?:/[\w/]+/)?\b(?:docker|podman))(?:\s+container)?\s+(start|restart|stop|kill)\b((?:\s+[\w.=-]+)+)`),
@@ -45,9 +45,10 @@ var managers = []manager{ //nolint:gochecknoglobals // a table
 		verb:  syntax.Pattern(`((?:/[\w/]+/)?\bsupervisorctl(?:\s+-\w\s+\S+)*)\s+(start|restart|stop)\b((?:\s+[\w.:-]+)+)`),
 		stops: []string{"stop"},
 		guard: []string{
-			`start "PROGRAM start NAME"`, `stop "PROGRAM stop NAME"`, `status "PROGRAM status NAME"`, "stop_timeout 12    # more than its stopwaitsecs",
+			`start "PROGRAM start NAME"`, `stop "PROGRAM stop NAME"`, `status "PROGRAM status NAME"`,
+			"stop_timeout 12    # must be longer than the program's stopwaitsecs",
 		},
-		atBoot: "write autostart=false in its section of supervisord.conf",
+		atBoot: "set autostart=false in its section of supervisord.conf",
 	},
 }
 

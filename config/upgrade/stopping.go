@@ -134,10 +134,10 @@ func stopRemedy(s config.Script, tracks []config.Track) string {
 			weights = append(weights, "in the block at "+place(s.Pos))
 		}
 	}
-	change := "write exit 1 instead"
+	change := "replace that command with exit 1"
 	if len(weights) > 0 {
 		slices.Sort(weights)
-		change += ", and track the script without a weight (delete it " + strings.Join(slices.Compact(weights), " and ") + ")"
+		change += ", and track the script without a weight (delete the weight " + strings.Join(slices.Compact(weights), " and ") + ")"
 	}
 	return change + ": the instance then goes to FAULT, and another node takes over. The script must exit with 0 while the service is " +
 		"healthy"

@@ -39,7 +39,7 @@ type writer struct {
 }
 
 // ErrCluster means that the configuration already has a cluster block.
-var ErrCluster = errors.New("it already has a cluster block, so it is already a solovip configuration")
+var ErrCluster = errors.New("the file already has a cluster block, so it is already a solovip configuration")
 
 // Write returns the text of a configuration file that turns the old configuration into one for a cluster. All
 // hosts of the cluster use the same file.
@@ -48,7 +48,8 @@ func Write(cfg *config.Config, opt Options) (string, error) {
 		return "", ErrCluster
 	}
 	if strings.ContainsFunc(opt.File, func(r rune) bool { return unicode.IsControl(r) || strings.ContainsRune(`#!"[\`, r) }) {
-		return "", errors.New(`an include line cannot name a path with # ! " [ \ or a line break: rename the file or its directory`)
+		return "", errors.New(`the path cannot be used in an include line, because it contains one of # ! " [ \ or a line break: ` +
+			`rename the file or its directory`)
 	}
 	w := &writer{Options: opt, cfg: cfg}
 	if w.Include != "" {
@@ -78,7 +79,7 @@ func (w *writer) head() {
 	w.line("# solovip for %s, which is included below. Leave that file as it is, except where a comment here asks for a change.", w.File)
 	w.line("#")
 	w.line("# 1. Put this file on each node as /etc/solovip/solovip.conf.")
-	w.line("# 2. Create a key on one of them and copy it to the others: solovip keygen -o /etc/solovip/mesh.key")
+	w.line("# 2. Create a key on one node and copy it to the others: solovip keygen -o /etc/solovip/mesh.key")
 	step := 3
 	switch {
 	case w.Witness != nil && w.Quorum:
@@ -86,17 +87,17 @@ func (w *writer) head() {
 			w.Witness.Name, w.File)
 		step++
 	case w.Witness != nil:
-		w.line("# 3. Put certificates into /etc/solovip/tls on each: deploy/README.md has the commands.")
+		w.line("# 3. Put certificates into /etc/solovip/tls on each host: deploy/README.md has the commands.")
 		w.line("#    %s does not need %s: give it only the cluster and witness blocks, and run: systemctl enable --now solovip-witness",
 			w.Witness.Name, w.File)
 		step++
 	}
-	w.line("# %d. On each: solovip config check", step)
+	w.line("# %d. On each host: solovip config check", step)
 	w.line("# %d. On all nodes: systemctl disable --now keepalived", step+1)
 	w.line("#    keepalived knows nothing about the cluster, and would hold the VIPs as well. While solovip is enabled, nothing starts " +
 		"keepalived.")
 	w.line("#    No node holds the VIPs between this step and the next. To switch one host at a time, see docs/tasks/migrating.md.")
-	w.line("# %d. On all at once: systemctl enable --now solovip; then check `solovip status`.", step+2)
+	w.line("# %d. On all nodes at once: systemctl enable --now solovip; then check `solovip status`.", step+2)
 	w.line("")
 	w.line("include %s", w.File)
 	w.line("")
@@ -108,7 +109,7 @@ func (w *writer) cluster() {
 	for _, n := range w.Nodes {
 		hint := ""
 		if strings.HasPrefix(n.Name, "node-") { // made from the address
-			hint = "    # This address has no DNS name: write the host's name here. Its certificate must have the same name"
+			hint = "    # This address has no DNS name: replace this name with the host's name, which must match its certificate"
 		}
 		w.line("    node %s %s%s", n.Name, n.Addr, hint)
 	}
@@ -122,8 +123,9 @@ func (w *writer) cluster() {
 	w.line("}")
 	if w.Witness == nil {
 		w.line("")
-		w.line("# Two nodes alone cannot tell a dead peer from a network failure: if they lose all paths to each other, both may hold an")
-		w.line("# address. A third host as a witness prevents that: --witness NAME=ADDRESS adds it here.")
+		w.line("# Two nodes alone cannot tell a dead peer from a network failure: if they lose all paths to each other, both may hold")
+		w.line("# the same VIP. A witness on a third host prevents that. To add one, " +
+			"generate this file again with --witness NAME=ADDRESS.")
 		return
 	}
 	if w.Quorum {
@@ -174,7 +176,7 @@ func (w *writer) onlyOnMaster(s service) bool {
 // whyNoGuard says why a guard would not do what the scripts and checks do; empty: it would.
 func (w *writer) whyNoGuard(s service) string {
 	if !w.onlyOnMaster(s) {
-		return "the scripts do not clearly stop it for BACKUP"
+		return "it is not certain that the notify scripts stop it in the state BACKUP"
 	}
 	if _, unequal := w.healthOf(s); unequal != "" {
 		return "a guard has no equivalent of the check " + unequal
@@ -194,7 +196,7 @@ func (w *writer) toGuard() (all []service) {
 			continue
 		}
 		w.line("")
-		w.line("# %s gets no guard, because %s. Its scripts and checks stay in charge.", s.title(), why)
+		w.line("# %s gets no guard, because %s. Your existing scripts and checks continue to manage it.", s.title(), why)
 		w.line("# If it must run on only one node, write a guard for it: docs/tasks/guards.md says how.")
 	}
 	return all
@@ -213,19 +215,23 @@ func (w *writer) guards() {
 		w.line("")
 		name := s.title()
 		if len(s.claims) > 1 {
-			w.line("# %s is started and stopped for %s. A guard can protect only one of them, so the scripts stay in charge.", name, strings.Join(s.claims, " and "))
-			w.line("# If it must run only once, put their instances into one vrrp_sync_group, and generate this file again.")
+			w.line("# %s is started and stopped for %s. A guard can protect only one of them, "+
+				"so your scripts continue to manage the service.", name, strings.Join(s.claims, " and "))
+			w.line("# If the service must run on only one node, put those instances into one vrrp_sync_group, " +
+				"and generate this file again.")
 			continue
 		}
 		claim := s.claims[0]
-		w.line("# %s runs where %s is held. The guard starts it there, and stops it before another node starts its own.", name, claim)
-		w.line("# Remove these commands, which also start and stop it, and keep the rest of the scripts. If that leaves a branch")
-		w.line("# empty, write true in it:")
+		w.line("# %s runs on the node that holds %s. The guard starts the service there, and stops it before another node starts it.",
+			name, claim)
+		w.line("# Remove the following commands from your scripts, because they also start and stop the service. Keep the rest of the")
+		w.line("# scripts. If a branch of an if or case statement becomes empty, put the command true in it.")
 		for _, l := range s.by {
 			w.line("#   %s: %s", l.at, l.text)
 		}
-		w.line("# If they stay, the guard finds a service that it has not started, and restarts it: it would be down for a moment after each failover.")
-		w.line("# It must not start at boot: %s", s.disable())
+		w.line("# If you keep these commands, the guard restarts the service that they started, " +
+			"which causes a short outage after each failover.")
+		w.line("# The service must not start at boot: %s", s.disable())
 		taken = append(taken, freeName(name, taken))
 		w.line("guard %s {", taken[len(taken)-1])
 		w.line("    protects %s", quoted(claim))
@@ -233,8 +239,8 @@ func (w *writer) guards() {
 			w.line("    %s", l)
 		}
 		if isProxy(name) {
-			w.line("    # A proxy can safely overlap with the one on a failed node, so it starts immediately. Remove this line if it " +
-				"writes to shared storage.")
+			w.line("    # A proxy can safely run on two nodes for a moment, so it is started immediately.")
+			w.line("    # Remove may_overlap if it writes to shared storage.")
 			w.line("    may_overlap")
 		}
 		w.replaced(name, claim)
@@ -259,8 +265,9 @@ func (w *writer) leftOver() {
 	}
 	if len(w.unclear) > 0 {
 		w.line("")
-		w.line("# These commands may stop a service, but it is not clear which one, or how it is started. If it runs only on the master,")
-		w.line("# write a guard for it, which replaces the checks of that service: docs/reference/configuration.md says how.")
+		w.line("# These commands may stop a service, but it is not clear which one, or how it is started.")
+		w.line("# If the service runs only on the master, write a guard for it, which then replaces that service's checks:")
+		w.line("# docs/reference/configuration.md says how.")
 		for _, l := range w.unclear {
 			w.line("#   %s: %s", l.at, l.text)
 		}
@@ -289,18 +296,19 @@ func (w *writer) replaced(name, claim string) {
 			return
 		}
 		w.replaces = append(w.replaces, check)
-		w.line("    # %s (%s) fails wherever %s is stopped.", check, place(at), name)
+		w.line("    # The check %s (%s) fails on every node where %s is stopped.", check, place(at), name)
 		if weight == 0 {
-			w.line("    # So no backup could ever take over.")
+			w.line("    # With that check, no backup could ever take over.")
 		} else {
-			w.line("    # That changes the priority of each backup by %d. It can still take over when the holder is gone, but the priorities", weight)
-			w.line("    # that you gave the nodes do not decide which one is preferred.")
+			w.line("    # That changes the priority of each backup by %d. A backup can still take over when the holder fails,", weight)
+			w.line("    # but the priorities that you gave the nodes do not decide which one is preferred.")
 		}
-		w.line("    # The guard monitors the service where it runs.")
+		w.line("    # The guard replaces the check, and monitors the service only on the node where it runs.")
 		w.line("    replaces %s", quoted(check))
 		if others := w.alsoTrack(claim, check); len(others) > 0 {
-			w.line("    # %s is tracked by %s, too, which does not move with %s and may be held where %s is stopped.", check, strings.Join(others, " and "), claim, name)
-			w.line("    # Put their instances into one vrrp_sync_group, and write its name after protects.")
+			w.line("    # %s is also tracked by %s, which does not fail over with %s and may be held by a node where %s is stopped.",
+				check, strings.Join(others, " and "), claim, name)
+			w.line("    # Put all these instances into one vrrp_sync_group, and use the group's name in the protects line.")
 		}
 	}
 	for _, s := range w.cfg.Scripts {

@@ -27,7 +27,7 @@ func (c BrokenCheck) String() string { return c.Name + " cannot be used: " + c.W
 func (BrokenCheck) check() {}
 
 // seeCheck is the reason of a BrokenCheck whose finding is not at hand.
-const seeCheck = ": `solovip config check` says why"
+const seeCheck = ": run `solovip config check` to see why"
 
 // brokenChecker returns the checker that stands for a block with an error.
 func (l *loader) brokenChecker(block *syntax.Node) []Checker {

@@ -21,18 +21,19 @@ func (l *loader) finishBalancing(d *serverDraft) {
 	case plain && d.Protocol == 0:
 		d.Protocol = UDP
 		if d.proto.Text != "" {
-			l.Warn(d.proto, "write TCP, UDP or SCTP", "unknown protocol %s: UDP is used, as in keepalived", quote(d.proto.Text))
+			l.Warn(d.proto, "use TCP, UDP or SCTP", "unknown protocol %s: UDP is used, as in keepalived", quote(d.proto.Text))
 			break
 		}
-		l.Warn(word, "write protocol TCP or protocol UDP", "the virtual_server has no protocol: UDP is used, as in keepalived")
+		l.Warn(word, "add protocol TCP or protocol UDP", "the virtual_server has no protocol: UDP is used, as in keepalived")
 	}
 	if d.OnePacket && plain && d.Protocol != UDP {
 		d.OnePacket = false
-		l.Warn(d.ops, "remove it, or write protocol UDP", "ops only works with UDP: it is ignored")
+		l.Warn(d.ops, "remove ops, or use protocol UDP", "ops (one-packet scheduling) only works with UDP, so it is ignored")
 	}
 	if d.Persistence == 0 && slices.ContainsFunc(d.Services, func(s ServiceAddr) bool { return s.FWMark == 0 && s.Addr.Port() == 0 }) {
 		d.Persistence = defaultPersistence
-		l.Warn(word, "write a port after the address, or persistence_timeout", "a virtual_server without a port must be persistent: persistence_timeout 360 is used")
+		l.Warn(word, "add a port after the address, or set persistence_timeout",
+			"a virtual_server without a port must be persistent: persistence_timeout 360 is used")
 	}
 	bits := map[string]SchedFlags{
 		"sh-fallback": SchedFlag1, "mh-fallback": SchedFlag1, "sh-port": SchedFlag2, "mh-port": SchedFlag2,
@@ -40,7 +41,8 @@ func (l *loader) finishBalancing(d *serverDraft) {
 	}
 	for _, w := range d.flags {
 		if of, _, _ := strings.Cut(w.Text, "-"); of != "flag" && of != d.Scheduler {
-			l.Warn(w, "remove it, or write lvs_sched "+of, "%s is a flag of the scheduler %s, not of %s: it is ignored", w.Text, of, d.Scheduler)
+			l.Warn(w, "remove the flag, or use lvs_sched "+of,
+				"%s is a flag of the scheduler %s, not of %s: the flag is ignored", w.Text, of, d.Scheduler)
 			continue
 		}
 		d.SchedFlags |= bits[w.Text]
@@ -51,7 +53,8 @@ func (l *loader) finishBalancing(d *serverDraft) {
 func (l *loader) finishServer(d *serverDraft, block *syntax.Node) {
 	if len(d.RealServers) == 0 {
 		if !d.lost && !l.AnyBad(block, "real_server") {
-			l.Warn(d.head[0], "write real_server ADDRESS PORT { ... }", "virtual_server %s has no real server: it is ignored", d.Name)
+			l.Warn(d.head[0], "add a block real_server ADDRESS PORT { ... }",
+				"virtual_server %s has no real server: it is ignored", d.Name)
 		}
 		return
 	}
@@ -77,7 +80,7 @@ func (l *loader) finishFamily(d *serverDraft) {
 			continue
 		}
 		if d.family && d.six != m.IPv6 && d.Group == "" {
-			l.Warn(d.head[0], "remove ip_family", "ip_family contradicts the address: it is ignored")
+			l.Warn(d.head[0], "remove ip_family", "ip_family does not match the address of the virtual server, so ip_family is ignored")
 		}
 		six, known = m.IPv6, true
 		break
@@ -108,7 +111,7 @@ func (l *loader) sameFamily(d *serverDraft, addr netip.AddrPort, f Forwarding, k
 	if f.Method == TUN || !slices.ContainsFunc(d.Services, func(s ServiceAddr) bool { return s.IPv6 != addr.Addr().Is6() }) {
 		return true
 	}
-	l.Fail(syntax.Word{Pos: pos, Width: 1}, "use one family in a virtual server, or lvs_method TUN",
+	l.Fail(syntax.Word{Pos: pos, Width: 1}, "use the same address family throughout the virtual server, or use lvs_method TUN",
 		"%s %s is not of the same address family as its virtual server: keepalived drops it", keyword, spaced(addr))
 	return false
 }
@@ -122,7 +125,8 @@ func (l *loader) finishGranularity(d *serverDraft) {
 	}
 	switch {
 	case d.Group != "": // nodes that synchronise their connections must agree
-		l.Advise(w, "write a virtual_server for each address", "persistence_granularity has no effect in a virtual_server of a group, as in keepalived")
+		l.Advise(w, "define a separate virtual_server for each address",
+			"persistence_granularity has no effect in a virtual_server that uses a virtual_server_group, as in keepalived")
 	case d.Services[0].IPv6:
 		v, ok := l.Number(syntax.Warning, "persistence_granularity", w, 1, 128, "it is ignored")
 		if !ok {
@@ -132,7 +136,8 @@ func (l *loader) finishGranularity(d *serverDraft) {
 	default:
 		mask, ok := dottedMask(w.Text)
 		if !ok {
-			l.Warn(w, "write a network mask, for instance 255.255.255.0", "persistence_granularity %s is not a network mask: it is ignored", quote(w.Text))
+			l.Warn(w, "use a network mask, for example 255.255.255.0",
+				"persistence_granularity %s is not a network mask: it is ignored", quote(w.Text))
 			return
 		}
 		d.Granularity = ^mask
@@ -171,12 +176,14 @@ func (l *loader) finishQuorum(d *serverDraft) {
 		if total > 0 || !d.quorum.Pos.IsZero() {
 			l.Warn(l.at(d.quorum, d), "lower the quorum, or raise the weights", "quorum %d is more than the total weight of the real servers: %d is used", d.Quorum, total)
 		} else {
-			l.Warn(d.head[0], "give a real server a weight", "all real servers of virtual_server %s have weight 0", d.Name)
+			l.Warn(d.head[0], "give at least one real server a weight above 0",
+				"all real servers of virtual_server %s have weight 0, so none of them gets new connections", d.Name)
 		}
 		d.Quorum = total
 	}
 	if most := max(d.Quorum-1, 0); d.Hysteresis > most {
-		l.Warn(d.hysteresis, "make it less than the quorum", "hysteresis %d is not less than the quorum: %d is used", d.Hysteresis, most)
+		l.Warn(d.hysteresis, "make hysteresis smaller than the quorum",
+			"hysteresis %d is not less than the quorum: %d is used", d.Hysteresis, most)
 		d.Hysteresis = most
 	}
 }
@@ -206,7 +213,7 @@ func (l *loader) takeServices(d *serverDraft) {
 		if seen[s] {
 			if at := d.members[i].word; !twice[at.Pos] {
 				twice[at.Pos] = true
-				l.Advise(at, "remove one of the two", "the service %s is given twice in its group", s)
+				l.Advise(at, "remove one of the two", "the service %s is given twice in its virtual_server_group", s)
 			}
 			continue
 		}
@@ -219,8 +226,9 @@ func (l *loader) takeServices(d *serverDraft) {
 			l.services[k] = d.Pos
 		case !shared[other]:
 			shared[other] = true
-			l.Advise(d.head[0], "merge the two virtual servers", "the virtual_server at %[2]s has the same service %[1]s: the service "+
-				"gets the real servers of both, and all other settings from that earlier block", s, other)
+			l.Advise(d.head[0], "merge the two virtual servers",
+				"the virtual_server at %[2]s already defines the same service %[1]s: the real servers of both blocks are used, "+
+					"and all other settings come from the earlier block", s, other)
 		}
 	}
 }

@@ -105,7 +105,8 @@ func (l *loader) readConnection(c *checkerDraft, n *syntax.Node) bool {
 		w := n.Args()[0]
 		a, err := reading.HostAddress(w.Text)
 		if err != nil {
-			l.Warn(w, "write an address without a prefix, for instance 10.0.0.1", "%s %s is not an address: it is ignored", n.Keyword(), quote(w.Text))
+			l.Warn(w, "use an IP address without a prefix length, for example 10.0.0.1",
+				"%s %s is not an address: it is ignored", n.Keyword(), quote(w.Text))
 			return
 		}
 		*to = a
@@ -182,10 +183,11 @@ func (l *loader) finishTarget(c *checkerDraft, v *serverDraft, r *RealServer) {
 	}
 	c.Target = netip.AddrPortFrom(addr, port)
 	if _, ping := c.Check.(PingCheck); port == 0 && !ping {
-		l.Advise(c.block.Head(), "write connect_port and a number", "%s has no port to connect to: it always fails", c.Check.Keyword())
+		l.Advise(c.block.Head(), "set connect_port", "%s has no port to connect to, so the check always fails", c.Check.Keyword())
 	}
 	if b := c.Bind.Addr(); b.IsValid() && b.Is6() != addr.Is6() {
-		l.Warn(c.block.Head(), "write an address of the same family", "bindto %s is not of the same address family as %s: it is ignored", b, addr)
+		l.Warn(c.block.Head(), "use an address of the same family",
+			"bindto %s is not of the same address family as %s, so bindto is ignored", b, addr)
 		c.Bind = netip.AddrPortFrom(netip.Addr{}, c.Bind.Port())
 	}
 }
@@ -210,13 +212,14 @@ func (l *loader) readDNS(c *checkerDraft, own []*syntax.Node) {
 		case "type":
 			t := strings.ToUpper(w.Text)
 			if !slices.Contains(dnsTypes, t) {
-				l.Warn(w, "write one of "+strings.Join(dnsTypes, ", "), "unknown type %s: %s is used", quote(w.Text), check.Type)
+				l.Warn(w, "use one of "+strings.Join(dnsTypes, ", "), "unknown DNS record type %s: %s is used", quote(w.Text), check.Type)
 				continue
 			}
 			check.Type = t
 		case "name":
 			if !isDomain(w.Text) {
-				l.Warn(w, "write labels of up to 63 characters separated by dots, at most 253 characters in total", "%s is not a domain name: %s is queried", quote(w.Text), check.Name)
+				l.Warn(w, "use a name of at most 253 characters, with 1 to 63 characters between the dots",
+					"%s is not a domain name: the check queries \"%s\" instead", quote(w.Text), check.Name)
 				continue
 			}
 			check.Name = w.Text
@@ -254,20 +257,21 @@ func (l *loader) readMisc(c *checkerDraft, own []*syntax.Node) bool {
 			check.Dynamic = true
 		case "user":
 			var ok bool
-			if check.User, ok = l.User(n.Args(), "the server is not checked until the user exists"); !ok {
+			if check.User, ok = l.User(n.Args(), "the real server is not checked until the user exists"); !ok {
 				check.User = n.Args()[0].Text
 			}
 		}
 	}
 	c.Check = check
 	if len(check.Command.Args) == 0 && !bad && !l.AnyBad(c.block, "misc_path") {
-		l.Fail(c.block.Head(), `write misc_path "/path/to/program arguments"`, "MISC_CHECK has no misc_path: keepalived drops it")
+		l.Fail(c.block.Head(), `add this line to the block: misc_path "/path/to/program arguments"`,
+			"MISC_CHECK has no misc_path: keepalived drops the checker")
 	}
 	if len(check.Command.Args) == 0 || bad {
 		return false
 	}
-	l.Runnable(command, check.Command, check.User, "the server is not checked until the program can be run")
-	if !l.MayRun(command, check.Command, check.User, "the server is not checked") {
+	l.Runnable(command, check.Command, check.User, "the real server is not checked until the program can be run")
+	if !l.MayRun(command, check.Command, check.User, "the real server is not checked") {
 		c.Check = BrokenCheck{Name: check.Keyword(), Why: command.Pos().String() + seeCheck, Ignored: true}
 	}
 	return true
@@ -280,7 +284,7 @@ func (l *loader) miscCommand(n *syntax.Node) (c reading.Command, bad bool) {
 		return c, true
 	}
 	if len(more) > 0 {
-		l.Advise(more[0], c.QuoteAll(n.Keyword()), "this is not part of the command: keepalived runs %s without it", c)
+		l.Advise(more[0], c.QuoteAll(n.Keyword()), "this word is not part of the command: %s is run without it, as in keepalived", c)
 	}
 	return c, false
 }
@@ -312,7 +316,8 @@ func (l *loader) readFile(c *checkerDraft, own []*syntax.Node) bool {
 	}
 	c.Check = check
 	if !found && !told {
-		l.Fail(c.block.Head(), "write track_file and the name of a track_file block", "FILE_CHECK has no track_file: keepalived drops it")
+		l.Fail(c.block.Head(), "set track_file to the name of a track_file block",
+			"FILE_CHECK has no track_file: keepalived drops the checker")
 	}
 	return found
 }
@@ -330,7 +335,8 @@ func (l *loader) readBFD(c *checkerDraft, own []*syntax.Node) bool {
 	c.Check = check
 	if check.Name == "" {
 		if !l.AnyBad(c.block, "name") {
-			l.Fail(c.block.Head(), "write name and the name of a bfd_instance", "BFD_CHECK has no name: keepalived drops it")
+			l.Fail(c.block.Head(), `add the line "name NAME" with the name of a bfd_instance`,
+				"BFD_CHECK has no name: keepalived drops the checker")
 		}
 		return false
 	}
@@ -339,7 +345,7 @@ func (l *loader) readBFD(c *checkerDraft, own []*syntax.Node) bool {
 		names = append(names, b.Name)
 		if b.Name == check.Name {
 			if b.NoChecker {
-				l.Fail(word, "add the keyword checker to the bfd_instance, or remove its keyword vrrp",
+				l.Fail(word, `add the line "checker" to the bfd_instance, or remove its line "vrrp"`,
 					"bfd_instance %s is for VRRP only: keepalived drops the checker", quote(b.Name))
 			}
 			return !b.NoChecker
@@ -403,7 +409,8 @@ func (l *loader) hex(n *syntax.Node, wild bool) (value, mask []byte) {
 					case d == 'x' && wild:
 						m &^= 0xf
 					default:
-						l.Warn(arg, "write two hexadecimal digits for each byte", "%s %s is not hexadecimal: it is ignored, as in keepalived", n.Keyword(), quote(arg.Text))
+						l.Warn(arg, "use two hexadecimal digits for each byte",
+							"%s %s is not hexadecimal: it is ignored, as in keepalived", n.Keyword(), quote(arg.Text))
 						return nil, nil
 					}
 				}

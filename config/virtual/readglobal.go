@@ -40,7 +40,8 @@ func (l *loader) readGlobal(block *syntax.Node) {
 			if args := n.Args(); len(args) > 0 {
 				if g.FlushOnStop = FlushServices; args[0].Text != "VS" {
 					g.FlushOnStop = FlushOwn
-					l.Warn(args[0], "write VS, or nothing", "lvs_flush_on_stop takes no %s: it is ignored", quote(args[0].Text))
+					l.Warn(args[0], "use lvs_flush_on_stop without a value, or with the value VS",
+						"unknown value %s for lvs_flush_on_stop: the line is ignored", quote(args[0].Text))
 				}
 			}
 		case "lvs_expire_nodest_conn":
@@ -64,11 +65,12 @@ func (l *loader) readTimeouts(n *syntax.Node) {
 	for args := n.Args(); len(args) > 0; args = args[1:] {
 		i := slices.Index(names, args[0].Text)
 		if i < 0 {
-			l.Warn(args[0], reading.DidYouMean(args[0].Text, names), "lvs_timeouts takes tcp, tcpfin and udp: %s is ignored", quote(args[0].Text))
+			l.Warn(args[0], reading.DidYouMean(args[0].Text, names), "lvs_timeouts accepts only tcp, tcpfin and udp: %s is ignored",
+				quote(args[0].Text))
 			continue
 		}
 		if len(args) == 1 {
-			l.Warn(args[0], "write a number of seconds after it", "lvs_timeouts %s without a value: it is ignored", args[0].Text)
+			l.Warn(args[0], "add a number of seconds", "lvs_timeouts %s has no value: it is ignored", args[0].Text)
 			break
 		}
 		args = args[1:]
@@ -102,7 +104,7 @@ func (l *loader) readSync(n *syntax.Node) {
 			l.Warn(name, reading.DidYouMean(name.Text, options), "unknown option %s of lvs_sync_daemon: it is ignored", quote(name.Text))
 			continue
 		case len(args) == 1:
-			l.Warn(name, "write its value after it", "%s without a value: it is ignored", name.Text)
+			l.Warn(name, "add the missing value", "%s has no value: it is ignored", name.Text)
 			return
 		}
 		args = args[1:]
@@ -116,7 +118,7 @@ func (l *loader) syncOption(d *syncDraft, name string, w syntax.Word) {
 	case "inst":
 		d.instance = w
 	case "id":
-		if v, ok := l.Number(syntax.Warning, "id", w, 0, 255, "the instance's value is used"); ok {
+		if v, ok := l.Number(syntax.Warning, "id", w, 0, 255, "the instance's virtual_router_id is used"); ok {
 			d.ID, d.id = uint8(v), true
 		}
 	case "maxlen":
@@ -134,7 +136,8 @@ func (l *loader) syncOption(d *syncDraft, name string, w syntax.Word) {
 	case "group":
 		a, err := netip.ParseAddr(w.Text)
 		if err != nil || !a.IsMulticast() {
-			l.Warn(w, "write a multicast address, for instance 224.0.0.81", "group %s is not a multicast address: %s is used", quote(w.Text), d.Group)
+			l.Warn(w, "use a multicast address, for example 224.0.0.81",
+				"group %s is not a multicast address: %s is used", quote(w.Text), d.Group)
 			return
 		}
 		d.Group = a
@@ -146,7 +149,8 @@ func (l *loader) syncOption(d *syncDraft, name string, w syntax.Word) {
 func (l *loader) oldSync(s InstanceSync) {
 	w := s.Statement.Args()[0]
 	if l.sync != nil {
-		l.Warn(s.Statement.Head(), "remove one of the two", "there is an lvs_sync_daemon already: lvs_sync_daemon_interface is ignored")
+		l.Warn(s.Statement.Head(), "remove one of the two",
+			"an IPVS sync daemon is already configured, so this lvs_sync_daemon_interface is ignored")
 		return
 	}
 	l.sync = &syncDraft{instance: s.Instance, SyncDaemon: SyncDaemon{

@@ -44,7 +44,8 @@ func (l *loader) readGroup(block *syntax.Node) {
 		g.bad = g.bad || len(g.members) == before
 	}
 	if len(g.members) == 0 && !g.bad {
-		l.Warn(g.name, "write ADDRESS PORT, each on a line of its own", "virtual_server_group %s is empty: keepalived removes it", quote(g.name.Text))
+		l.Warn(g.name, "list the services as ADDRESS PORT, one per line",
+			"virtual_server_group %s is empty: keepalived removes it", quote(g.name.Text))
 	}
 	l.groups = append(l.groups, g)
 }
@@ -53,7 +54,7 @@ func (l *loader) readGroup(block *syntax.Node) {
 func (l *loader) groupMark(g *serverGroup, n *syntax.Node) {
 	args := n.Args()
 	if len(args) == 0 {
-		l.Fail(n.Behind(), "write a number after it", "fwmark without a value: keepalived drops it")
+		l.Fail(n.Behind(), "add the number of the firewall mark", "fwmark has no value: keepalived drops the line")
 		return
 	}
 	mark, ok := l.LeadingNumber("fwmark", args[0], 1, maxMark, "keepalived drops it")
@@ -78,7 +79,7 @@ func (l *loader) family(w syntax.Word, sev syntax.Severity) (six, given, ok bool
 	case "inet6":
 		return true, true, true
 	}
-	l.Mistake(sev, w, "write inet or inet6", "unknown address family %s: it is ignored", quote(w.Text))
+	l.Mistake(sev, w, "use inet or inet6", "unknown address family %s: it is ignored", quote(w.Text))
 	return false, false, false
 }
 
@@ -94,13 +95,14 @@ func (l *loader) groupRange(g *serverGroup, n *syntax.Node) {
 			return
 		}
 		if len(args) > 1 {
-			l.Advise(args[1], "put each address on a line of its own", "%s is ignored", quote(args[1].Text))
+			l.Advise(args[1], "put each address on a line of its own", "unexpected %s after the port: it is ignored", quote(args[1].Text))
 		}
 	}
 	for a := first; ; a = a.Next() {
 		if len(g.members) >= maxGroup {
 			l.Fail(n.Words[0],
-				"use a firewall mark (fwmark) for this many addresses", "with this line the group has more than %d services", maxGroup)
+				"use a firewall mark (fwmark) for this many addresses",
+				"this line takes the virtual_server_group over its limit: it would have more than %d services", maxGroup)
 			g.bad = true
 			return
 		}
@@ -132,9 +134,11 @@ func (l *loader) addressRange(w syntax.Word) (first, last netip.Addr, ok bool) {
 	}
 	switch {
 	case err != nil || last.Is6() != first.Is6():
-		l.Fail(w, "write FIRST-LAST, for instance 10.0.0.1-10.0.0.9 or 10.0.0.1-9", "%s is not a range: keepalived drops the line", quote(w.Text))
+		l.Fail(w, "use the form FIRST-LAST, for example 10.0.0.1-10.0.0.9 or 10.0.0.1-9",
+			"%s is not a range: keepalived drops the line", quote(w.Text))
 	case last.Less(first) || last == first:
-		l.Fail(w, "write the lower address first", "the end of the range %s is not above its beginning: keepalived drops the line", w.Text)
+		l.Fail(w, "put the lower address first",
+			"the range %s must end with a higher address than it starts with: keepalived drops the line", w.Text)
 	default:
 		return first, last, true
 	}
@@ -145,11 +149,12 @@ func (l *loader) addressRange(w syntax.Word) (first, last netip.Addr, ok bool) {
 func (l *loader) prefixRange(w syntax.Word) (first, last netip.Addr, ok bool) {
 	p, err := netip.ParsePrefix(w.Text)
 	if err != nil {
-		l.Fail(w, "write ADDRESS/LENGTH, for instance 10.0.0.8/29", "%s is not a prefix: keepalived drops the line", quote(w.Text))
+		l.Fail(w, "use the form ADDRESS/LENGTH, for example 10.0.0.8/29",
+			"%s is not a network prefix: keepalived drops the line", quote(w.Text))
 		return first, last, false
 	}
 	if p.Masked() != p {
-		l.Fail(w, "write "+p.Masked().String(), "%s is not the first address of its prefix: keepalived drops the line", w.Text)
+		l.Fail(w, "use "+p.Masked().String(), "%s is not the first address of its network: keepalived drops the line", w.Text)
 		return first, last, false
 	}
 	first = p.Addr()
@@ -166,13 +171,13 @@ func (l *loader) plainAddress(w syntax.Word, text, effect string) (netip.Addr, b
 	a, err := netip.ParseAddr(text)
 	if err == nil && a.Zone() == "" {
 		if a.Is4In6() { // keepalived balances for such a service, to which no packet comes, and the kernel refuses such a real server
-			l.Warn(w, "write "+a.Unmap().String(), "no packet is ever sent to the IPv4-mapped address %s: it is ignored", w.Text)
+			l.Warn(w, "use "+a.Unmap().String(), "no packet is ever sent to the IPv4-mapped address %s: it is ignored", w.Text)
 		}
 		return a, !a.Is4In6()
 	}
-	remedy := "write an address without a prefix, for instance 10.0.0.1"
+	remedy := "use an IP address without a prefix length, for example 10.0.0.1"
 	if ap, err := netip.ParseAddrPort(text); err == nil {
-		remedy = fmt.Sprintf("write address and port separated by a space: %s %d", ap.Addr(), ap.Port())
+		remedy = fmt.Sprintf("use an address and a port separated by a space: %s %d", ap.Addr(), ap.Port())
 	}
 	l.Fail(w, remedy, "%s is not an address: %s", quote(w.Text), effect)
 	return netip.Addr{}, false
@@ -184,7 +189,8 @@ func (l *loader) endpoint(n *syntax.Node, effect string) (netip.AddrPort, bool) 
 	host, _, _ := strings.Cut(args[0].Text, "/") // a prefix length has no meaning for a single host
 	first, _, ranged := strings.Cut(host, "-")
 	if _, err := netip.ParseAddr(first); ranged && err == nil {
-		l.Advise(args[0], "write the addresses into a virtual_server_group", "%s takes one address: %s is used, as in keepalived", n.Keyword(), first)
+		l.Advise(args[0], "put the address range in a virtual_server_group",
+			"%s accepts only one address, not a range: %s is used, as in keepalived", n.Keyword(), first)
 		host = first
 	}
 	a, ok := l.plainAddress(args[0], host, effect)
@@ -193,7 +199,7 @@ func (l *loader) endpoint(n *syntax.Node, effect string) (netip.AddrPort, bool) 
 	}
 	port, ok := l.LeadingNumber("port", args[1], 0, 65535, effect)
 	if len(args) > 2 {
-		l.Advise(args[2], "write "+n.Keyword()+" ADDRESS PORT", "%s is ignored", quote(args[2].Text))
+		l.Advise(args[2], "use the form "+n.Keyword()+" ADDRESS PORT", "unexpected %s after the port: it is ignored", quote(args[2].Text))
 	}
 	return netip.AddrPortFrom(a, uint16(port)), ok
 }

@@ -36,7 +36,7 @@ func (l *loader) readHTTP(c *checkerDraft, own []*syntax.Node) bool {
 	}
 	c.Check = check
 	if urls == 0 && !bad {
-		l.Fail(c.block.Head(), "write url { path / }", "%s has no url: keepalived crashes", check.Keyword())
+		l.Fail(c.block.Head(), "add a block url { path / }", "%s has no url block, which makes keepalived crash", check.Keyword())
 		return false
 	}
 	return !bad
@@ -48,9 +48,9 @@ func (l *loader) httpVersion(check *HTTPCheck, w syntax.Word) {
 	i := slices.Index(names, strings.ToUpper(w.Text))
 	switch {
 	case i < 0:
-		l.Warn(w, "write 1.0, 1.0C, 1.1 or 2", "unknown http_protocol %s: it is ignored", quote(w.Text))
+		l.Warn(w, "use 1.0, 1.0C, 1.1 or 2", "unknown http_protocol %s: it is ignored", quote(w.Text))
 	case names[i] == "2" && check.TLS == nil:
-		l.Warn(w, "use SSL_GET", "http_protocol 2 needs TLS: it is ignored")
+		l.Warn(w, "use SSL_GET", "http_protocol 2 needs TLS, so it is ignored in HTTP_GET")
 	default:
 		check.Version = HTTPVersion(i)
 	}
@@ -124,14 +124,17 @@ func (l *loader) readURL(c *checkerDraft, block *syntax.Node) (URL, bool) {
 		}
 		u.Regex = &re
 	} else if re.NoMatch || len(options) > 0 {
-		l.Advise(block.Head(), `write regex "..."`, "regex options without a regex: they are ignored")
+		l.Advise(block.Head(), `add the line regex "PATTERN"`,
+			"this url block has regex options but no regex, so the options are ignored")
 	}
 	switch {
 	case u.Path == "" && !l.AnyBad(block, "path"):
-		l.Fail(block.Head(), "write path /", "url without a path: keepalived drops it")
+		l.Fail(block.Head(), `add a path, for example "path /"`, "this url block has no path: keepalived drops the block")
 		return u, false
 	case !strings.HasPrefix(u.Path, "/"):
-		l.Advise(block.Head(), "write path /"+u.Path, "path %s does not begin with /: keepalived requests it unchanged, which servers reject", quote(u.Path))
+		l.Advise(block.Head(), "use path /"+u.Path,
+			"path %s does not begin with /: solovip adds the slash, but keepalived would send the path unchanged, "+
+				"and servers reject such requests", quote(u.Path))
 		u.Path = "/" + u.Path
 	}
 	return u, ok
@@ -142,7 +145,7 @@ func (l *loader) digest(u *URL, w syntax.Word) {
 	d := strings.ToLower(w.Text)
 	switch {
 	case len(d) != 32 || strings.Trim(d, "0123456789abcdef") != "":
-		l.Warn(w, "write the 32 hexadecimal digits that solovip genhash prints",
+		l.Warn(w, "use the 32 hexadecimal digits that `solovip genhash` prints",
 			"digest %s is not an MD5 sum: it is ignored, and any page content passes", quote(w.Text))
 	case u.Digest != "" && u.Digest != d:
 		l.Warn(w, "remove one of the two", "digest is given twice: the first one is used")
@@ -169,7 +172,7 @@ func (l *loader) statusCode(u *URL, w syntax.Word) {
 	}
 	r := StatusRange{number(low), number(high)}
 	if r.First < 100 || r.Last > 599 || r.First > r.Last {
-		l.Warn(w, "write codes from 100 to 599 and ranges, separated by spaces: 200 204 301-302",
+		l.Warn(w, "use codes from 100 to 599 or ranges of codes, separated by spaces, as in 200 204 301-302",
 			"%s is not a valid status_code: it is ignored", quote(w.Text))
 		return
 	}
@@ -191,10 +194,11 @@ func (l *loader) regexOptions(words []syntax.Word) string {
 				out.WriteString(flags[o])
 			case slices.Contains(silent, o):
 			case slices.Contains(without, o):
-				l.Advise(w, "write the regex without it", "regex_options %s is not supported: it is ignored", o)
+				l.Advise(w, "remove the option, and rewrite the regex so that it does not need it",
+					"regex_options %s is not supported: it is ignored", o)
 			default:
 				known := slices.Concat(silent, without, slices.Sorted(maps.Keys(flags)))
-				l.Advise(w, reading.DidYouMean(o, known), "unknown option %s of a regex: it is ignored", quote(o))
+				l.Advise(w, reading.DidYouMean(o, known), "unknown value %s in regex_options: it is ignored", quote(o))
 			}
 		}
 	}

@@ -15,25 +15,27 @@ func (l *loader) readRegex(n *syntax.Node, flags string) (source string, ok bool
 	w := n.Args()[0]
 	written, closed := firstWord(n.Rest())
 	source, kept := unescape(written)
-	const quoting = `in double quotes, with \" for " and \\ for \`
+	const quoting = `in double quotes; inside them, write \" for a quote and \\ for a backslash`
 	_, err := pcre.Compile(flags + source)
 	if (err != nil || !closed) && strings.Count(n.Rest(), `"`) <= 2 { // else the word is only a part of it
 		if _, wrong := pcre.Compile(flags + w.Text); wrong == nil && !strings.HasPrefix(w.Text, "'") {
-			l.Warn(w, "write it "+quoting,
+			l.Warn(w, "put the regex "+quoting,
 				"keepalived cannot use this regex because of its quotes or backslashes; solovip uses it as written")
 			return flags + w.Text, true
 		}
 	}
 	switch {
 	case err != nil:
-		l.Fail(w, "write it in the syntax of PCRE, "+quoting, "regex: %v", err)
+		l.Fail(w, "use PCRE syntax, and put the regex "+quoting, "the regex is not valid: %v", err)
 		return "", false
 	case !closed:
-		l.Warn(w, "write it "+quoting, "a quote is not closed: keepalived cannot use this regex, and solovip reads it to the end of the line")
+		l.Warn(w, "put the regex "+quoting,
+			"a quote is not closed: keepalived cannot use this regex, and solovip reads it to the end of the line")
 	}
 	if kept != "" {
 		l.Advise(w, `write each backslash twice, as in "\\d+"`,
-			"keepalived removes the backslash from %s in a regex, which changes its meaning; solovip keeps it", kept)
+			"keepalived removes the backslash from %s in a regex, which changes the meaning of the regex; solovip keeps the backslash",
+			kept)
 	}
 	return flags + source, true
 }

@@ -63,15 +63,15 @@ func TestRegexIsUnquoted(t *testing.T) {
 // from the start.
 func TestBrokenCheckers(t *testing.T) {
 	for lines, want := range map[string]string{
-		withRegex(`"(well"`):                  "HTTP_GET cannot be used: x.conf:7:7: regex: missing closing )",
-		withRegex(`"\"a\":(b"`):               "HTTP_GET cannot be used: x.conf:7:7: regex: missing closing )",
-		withRegex(`"(a)(?1)"`):                "HTTP_GET cannot be used: x.conf:7:7: regex: recursion is not supported",
+		withRegex(`"(well"`):                  "HTTP_GET cannot be used: x.conf:7:7: the regex is not valid: missing closing )",
+		withRegex(`"\"a\":(b"`):               "HTTP_GET cannot be used: x.conf:7:7: the regex is not valid: missing closing )",
+		withRegex(`"(a)(?1)"`):                "HTTP_GET cannot be used: x.conf:7:7: the regex is not valid: recursion is not supported",
 		"SSL_GET {\n}":                        "SSL_GET cannot be used: x.conf:4:1: SSL_GET has no url",
-		"HTTP_GET {\nurl {\n}\n}":             "HTTP_GET cannot be used: x.conf:5:1: url without a path",
+		"HTTP_GET {\nurl {\n}\n}":             "HTTP_GET cannot be used: x.conf:5:1: this url block has no path",
 		"MISC_CHECK {\n}":                     "MISC_CHECK cannot be used: x.conf:4:1: MISC_CHECK has no misc_path",
 		"FILE_CHECK {\ntrack_file nothing\n}": "FILE_CHECK cannot be used: x.conf:5:12: there is no track_file",
 		"BFD_CHECK {\nname nothing\n}":        "BFD_CHECK cannot be used: x.conf:5:6: there is no bfd_instance",
-		"TCP_CHECK":                           "TCP_CHECK cannot be used: x.conf:4:10: TCP_CHECK without its block",
+		"TCP_CHECK":                           "TCP_CHECK cannot be used: x.conf:4:10: TCP_CHECK is not followed by a { ... } block",
 	} {
 		cfg, report := read("x.conf", pool(lines))
 		checkers := cfg.Virtual.Servers[0].RealServers[0].Checkers

@@ -93,7 +93,7 @@ func (l *loader) readInherited(i *inherited, n *syntax.Node) bool {
 		if args := n.Args(); len(args) > 0 {
 			i.host = &args[0].Text
 		} else {
-			l.Warn(n.Behind(), "write the name of the host after it", "virtualhost without a value: it is ignored")
+			l.Warn(n.Behind(), "add the host name", "virtualhost has no value: it is ignored")
 		}
 	default:
 		return false
@@ -120,9 +120,9 @@ func (l *loader) forwarding(n *syntax.Node) (Forwarding, bool) {
 	args := n.Args()
 	i := slices.Index([]string{"NAT", "DR", "TUN"}, args[0].Text)
 	if i < 0 {
-		remedy := "write NAT, DR or TUN, in capitals"
+		remedy := "use NAT, DR or TUN, in capitals"
 		if tunnel := strings.ToLower(args[0].Text); slices.Contains(tunnels, tunnel) {
-			remedy = "write TUN type " + tunnel
+			remedy = "use TUN type " + tunnel
 		}
 		l.Warn(args[0], remedy, "unknown forwarding method %s: it is ignored", quote(args[0].Text))
 		return f, false
@@ -131,7 +131,8 @@ func (l *loader) forwarding(n *syntax.Node) (Forwarding, bool) {
 	rest := args[1:]
 	if f.Method != TUN {
 		if len(rest) > 0 {
-			l.Advise(rest[0], "remove it", "%s takes no options: %s is ignored", f.Method, quote(rest[0].Text))
+			l.Advise(rest[0], "remove the option",
+				"the forwarding method %s takes no options: %s is ignored", f.Method, quote(rest[0].Text))
 		}
 		return f, true
 	}
@@ -139,7 +140,7 @@ func (l *loader) forwarding(n *syntax.Node) (Forwarding, bool) {
 		w := rest[0]
 		if w.Text == "type" || w.Text == "port" {
 			if len(rest) == 1 {
-				l.Fail(w, "write its value after it", "%s without a value", w.Text)
+				l.Fail(w, "add the missing value", "the tunnel option %s has no value", w.Text)
 				return f, false
 			}
 			rest = rest[1:]
@@ -150,9 +151,10 @@ func (l *loader) forwarding(n *syntax.Node) (Forwarding, bool) {
 	}
 	switch {
 	case (f.Tunnel == GUE) != (f.Port != 0):
-		l.Fail(args[0], "write TUN type gue port NUMBER", "a gue tunnel needs a port, and other tunnels have none")
+		l.Fail(args[0], "use TUN type gue port NUMBER, or remove the port from any other type of tunnel",
+			"a gue tunnel needs a port, and other types of tunnel must not have one")
 	case f.Tunnel == IPIP && f.Checksum != NoChecksum, f.Tunnel == GRE && f.Checksum == RemoteChecksum:
-		l.Fail(args[0], "take "+f.Checksum.String()+" out", "a tunnel of type %s cannot have %s", f.Tunnel, f.Checksum)
+		l.Fail(args[0], "remove "+f.Checksum.String(), "a tunnel of type %s does not support the option %s", f.Tunnel, f.Checksum)
 	default:
 		return f, true
 	}
@@ -167,12 +169,12 @@ func (l *loader) tunnelOption(f *Forwarding, name, value syntax.Word) bool {
 	case name.Text == "type":
 		i := slices.Index(tunnels, value.Text)
 		if i < 0 {
-			l.Fail(value, "write ipip, gue or gre", "unknown tunnel type %s", quote(value.Text))
+			l.Fail(value, "use ipip, gue or gre", "unknown tunnel type %s", quote(value.Text))
 			return false
 		}
 		f.Tunnel = Tunnel(i)
 	case name.Text == "port":
-		v, ok := l.Number(syntax.Error, "port", value, 1, 65535, "the tunnel has no port")
+		v, ok := l.Number(syntax.Error, "port", value, 1, 65535, "it cannot be used for the tunnel")
 		f.Port = uint16(v)
 		return ok
 	case slices.Contains(sums, name.Text):
@@ -242,7 +244,8 @@ func (l *loader) readServices(d *serverDraft, block *syntax.Node) bool {
 		return true
 	}
 	if len(d.head) == 1 {
-		l.Fail(block.Behind(), "write it after "+first.Text, "virtual_server %s without its value: keepalived crashes", first.Text)
+		l.Fail(block.Behind(), "add the missing value after "+first.Text,
+			"virtual_server %s has no value, which makes keepalived crash", first.Text)
 		return false
 	}
 	value := d.head[1]
@@ -305,7 +308,7 @@ func (l *loader) readBalancing(d *serverDraft, n *syntax.Node) bool {
 	case "persistence_timeout":
 		d.Persistence = defaultPersistence
 		if len(n.Args()) > 0 {
-			v, ok := l.WholeNumber(syntax.Warning, n.Keyword(), w, 0, int(maxLVSTimeout/time.Second), "there is no persistence")
+			v, ok := l.WholeNumber(syntax.Warning, n.Keyword(), w, 0, int(maxLVSTimeout/time.Second), "persistence is turned off")
 			d.Persistence = 0
 			if ok {
 				d.Persistence = time.Duration(v) * time.Second
@@ -368,7 +371,8 @@ func (l *loader) readQuorum(d *serverDraft, n *syntax.Node) bool {
 		}
 	case "sorry_server_inhibit", "sorry_server_lvs_method":
 		if d.Sorry == nil {
-			l.Warn(n.Head(), "put it after sorry_server", "%s without a sorry_server before it: it is ignored", n.Keyword())
+			l.Warn(n.Head(), "move this line below sorry_server",
+				"%s is ignored, because there is no sorry_server before it", n.Keyword())
 		} else if n.Keyword() == "sorry_server_inhibit" {
 			d.Sorry.Inhibit = true
 		} else if f, ok := l.forwarding(n); ok {
@@ -460,7 +464,8 @@ func (l *loader) portOf(d *serverDraft, addr netip.AddrPort, f Forwarding, word 
 		case s.FWMark != 0:
 			return addr // not a mistake: packets keep their port
 		case port != 0 && port != addr.Port():
-			l.Warn(word, "write "+strconv.Itoa(int(port))+", or lvs_method NAT", "%s cannot change the port: %d is used, not %d", f.Method, port, addr.Port())
+			l.Warn(word, "use port "+strconv.Itoa(int(port))+", or use lvs_method NAT",
+				"the forwarding method %s cannot change the port: %d is used, not %d", f.Method, port, addr.Port())
 			if d.Group == "" {
 				addr = netip.AddrPortFrom(addr.Addr(), port)
 			}
