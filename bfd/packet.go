@@ -49,11 +49,11 @@ func (d Diag) String() string {
 	case NoDiag:
 		return "no reason"
 	case Expired:
-		return "no packet has arrived for the detection time"
+		return "no BFD packet arrived within the detection time"
 	case Signaled:
-		return "the neighbour says that it is down"
+		return "the neighbour reports that the session is down"
 	case Disabled:
-		return "it was switched off"
+		return "the session was administratively disabled"
 	}
 	return "diagnostic " + strconv.Itoa(int(d))
 }
@@ -102,9 +102,9 @@ func Parse(b []byte) (Packet, error) {
 	case b[0]>>5 != version:
 		return refuse("version %d", b[0]>>5)
 	case int(b[3]) < packetLen || int(b[3]) > len(b):
-		return refuse("its length says %d, it has %d bytes", b[3], len(b))
+		return refuse("the length field says %d bytes, but the packet has %d", b[3], len(b))
 	case b[1]&flagAuth != 0:
-		return refuse("it is authenticated")
+		return refuse("the packet uses authentication, which solovip does not support")
 	case b[1]&flagMulti != 0:
 		return refuse("the multipoint bit is set")
 	}
@@ -123,7 +123,7 @@ func Parse(b []byte) (Packet, error) {
 	case p.Mine == 0:
 		return refuse("no discriminator")
 	case p.Yours == 0 && p.State != Down && p.State != AdminDown:
-		return refuse("%v, and for no session", p.State)
+		return refuse("the packet has state %v, but its Your Discriminator field is 0", p.State)
 	}
 	return p, nil
 }

@@ -55,11 +55,11 @@ func (b *Ban) Look(now time.Time, s Surroundings) (over string) {
 	case s.Present != "":
 		b.waits = s.Present
 	case !now.Before(b.Until):
-		return "the cause is gone and clear_after is over"
+		return "the cause is gone and the clear_after delay has passed"
 	case s.Unserved:
-		return "the cause is gone and " + s.Holder + " does not serve"
+		return "the cause is gone and " + s.Holder + " is not serving clients"
 	case s.Holder == "" && s.Ready == "":
-		return "the cause is gone and no other node is there to take the VIP"
+		return "the cause is gone and no other node is available to take the VIP"
 	case s.Holder == "" && now.Sub(b.vacant) >= s.Patience:
 		return fmt.Sprintf("the cause is gone and nobody has taken the VIP for %v", s.Patience)
 	default:

@@ -23,9 +23,15 @@ func TestBan(t *testing.T) {
 		after time.Duration
 		looks []look
 	}{
-		{"its time", Outranked, after, []look{{0, held, ""}, {29 * time.Second, held, ""}, {30 * time.Second, held, "clear_after is over"}}},
-		{"the cause outlasts its time", Permission, after, []look{{0, there, ""}, {time.Hour, there, ""}, {time.Hour + 1, held, "clear_after is over"}}},
-		{"nobody else is there", Permission, after, []look{{0, there, ""}, {time.Second, alone, "no other node is there"}}},
+		{
+			"its time", Outranked, after,
+			[]look{{0, held, ""}, {29 * time.Second, held, ""}, {30 * time.Second, held, "the clear_after delay has passed"}},
+		},
+		{
+			"the cause outlasts its time", Permission, after,
+			[]look{{0, there, ""}, {time.Hour, there, ""}, {time.Hour + 1, held, "the clear_after delay has passed"}},
+		},
+		{"nobody else is there", Permission, after, []look{{0, there, ""}, {time.Second, alone, "no other node is available"}}},
 		{"nobody takes it", Permission, after, []look{{0, there, ""}, {2 * time.Second, quiet, ""}, {7 * time.Second, quiet, ""}, {8 * time.Second, quiet, "nobody has taken the VIP for 6s"}}},
 		{"a holder that goes again", Permission, after, []look{{0, quiet, ""}, {5 * time.Second, held, ""}, {7 * time.Second, quiet, ""}, {12 * time.Second, quiet, ""}, {13 * time.Second, quiet, "nobody has taken"}}},
 		{"manual", Permission, 0, []look{{0, alone, ""}, {time.Hour, alone, ""}}},

@@ -43,7 +43,7 @@ func (r *Record) LineAfter(former []byte) []byte {
 	}
 	text = append(seal(format.Number(text, format.Current)), '\n')
 	if len(text) > MaxLine {
-		panic(fmt.Sprintf("fencing: a line of %d bytes, although records are bounded", len(text)))
+		panic(fmt.Sprintf("fencing: internal error: a line of the fencing history is too long (%d bytes)", len(text)))
 	}
 	return text
 }

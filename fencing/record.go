@@ -35,12 +35,12 @@ func (c Cause) InWords() string {
 	case Operator:
 		return "an operator gave the command"
 	case Crash:
-		return "its daemon ended without releasing the VIP"
+		return "its daemon exited without releasing the VIP"
 	case Guard:
 		return "it could not stop a guarded service"
 	case Word, Isolation: // these records fence no node out
 	}
-	return "the cause " + string(c) + " occurred"
+	return "a fencing with the cause \"" + string(c) + "\" was recorded"
 }
 
 // Result is the progress of a fencing.

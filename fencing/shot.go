@@ -103,9 +103,9 @@ func (s *Shot) String() string {
 	case s.done.IsZero():
 		return "a fence agent is about to switch the node off"
 	case s.err == "":
-		return "a fence agent has verified that it is switched off"
+		return "a fence agent has verified that the node is switched off"
 	}
-	return "it could not be switched off: " + s.err
+	return "the node could not be switched off: " + s.err
 }
 
 // Last returns when the state of the shot last changed.

@@ -54,10 +54,10 @@ const maxLabel = 15
 // another way.
 func (a Address) Check() error {
 	if !a.Prefix.IsValid() || a.Prefix.Addr().Is4In6() {
-		return fmt.Errorf("%s: not an address with a prefix length, as in 10.0.0.10/24", a)
+		return fmt.Errorf("%s is not an address with a prefix length, such as 10.0.0.10/24", a)
 	}
 	if a.Interface == "" {
-		return fmt.Errorf("%s: no interface: name one with dev", a.Prefix)
+		return fmt.Errorf("%s has no interface: specify one with dev", a.Prefix)
 	}
 	if len(a.Label) > maxLabel {
 		return fmt.Errorf("%s: label %q is longer than %d characters", a, a.Label, maxLabel)
@@ -66,7 +66,7 @@ func (a Address) Check() error {
 		return fmt.Errorf("%s: broadcast address %s is not IPv4", a, a.Broadcast)
 	}
 	if _, known := a.ScopeNumber(); !known {
-		return fmt.Errorf("%s: scope %q is none of global, site, link, host, nowhere, and no number up to 255", a, a.Scope)
+		return fmt.Errorf("%s: scope %q is invalid: use global, site, link, host, nowhere, or a number up to 255", a, a.Scope)
 	}
 	return nil
 }

@@ -55,13 +55,13 @@ func settle(w Address, there []Entry, leading map[Address]bool, host func(Entry)
 		default:
 			on = true
 			if e.Lifetime == 0 {
-				found = "it had no lifetime any more" // the next extension sets it again
+				found = "the address had lost its lifetime (valid_lft)" // the next extension sets it again
 			}
 		}
 	}
 	if !on {
 		steps = append(steps, Step{On: true, Address: w})
-		found = cmp.Or(found, "it was gone")
+		found = cmp.Or(found, "the address had been removed")
 	}
 	return steps, found
 }
@@ -70,13 +70,13 @@ func settle(w Address, there []Entry, leading map[Address]bool, host func(Entry)
 func (e Entry) misfit(w Address, leads bool) string {
 	switch {
 	case e.Prefix != w.Prefix:
-		return fmt.Sprintf("it was there as %v", e.Prefix)
+		return fmt.Sprintf("the address had been changed to %v", e.Prefix)
 	case e.plain().Label != w.plain().Label:
-		return fmt.Sprintf("it had the label %q", e.Label)
+		return fmt.Sprintf("the address had the label %q", e.Label)
 	case !e.same(w):
-		return fmt.Sprintf("it had broadcast %v and scope %s", e.Broadcast, e.Scope)
+		return fmt.Sprintf("the address had broadcast %v and scope %s", e.Broadcast, e.Scope)
 	case leads:
-		return "it came before the host's own address, and the host spoke from it"
+		return "the address was listed before the host's own address, so the host used it as its source address"
 	}
 	return ""
 }

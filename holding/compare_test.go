@@ -60,7 +60,10 @@ func TestCompare(t *testing.T) {
 		found     string
 	}{
 		{name: "all is well", want: addresses(vip), was: addresses(vip), there: []string{"!" + own, vip}},
-		{name: "taken off by somebody", want: addresses(vip), was: addresses(vip), there: []string{"!" + own}, on: addresses(vip), found: "it was gone"},
+		{
+			name: "taken off by somebody", want: addresses(vip), was: addresses(vip), there: []string{"!" + own}, on: addresses(vip),
+			found: "the address had been removed",
+		},
 		{
 			name: "a /32 comes first", want: addresses("10.0.0.100/32"), was: addresses("10.0.0.100/32"), there: []string{"10.0.0.100/32", "!" + own},
 			off: addresses("10.0.0.100/32"), on: addresses("10.0.0.100/32"), found: "before the host's own",
@@ -77,23 +80,26 @@ func TestCompare(t *testing.T) {
 		},
 		{
 			name: "somebody gave it another label", want: addresses(vip), was: addresses(vip), there: []string{"!" + own, vip + " label=eth0:mine"},
-			off: addresses(vip + " label=eth0:mine"), on: addresses(vip), found: `it had the label "eth0:mine"`,
+			off: addresses(vip + " label=eth0:mine"), on: addresses(vip), found: `the address had the label "eth0:mine"`,
 		},
 		{
 			name: "another scope", want: addresses(vip), was: addresses(vip), there: []string{"!" + own, vip + " scope=link"},
 			off: addresses(vip + " scope=link"), on: addresses(vip), found: "scope link",
 		},
 		{name: "the interface's name is no other label", want: addresses(vip), was: addresses(vip), there: []string{"!" + own, vip + " label=eth0 scope=0 brd=0.0.0.0"}},
-		{name: "somebody made it last for ever", want: addresses(vip), was: addresses(vip), there: []string{"!" + own, "!" + vip}, found: "no lifetime"},
+		{
+			name: "somebody made it last for ever", want: addresses(vip), was: addresses(vip), there: []string{"!" + own, "!" + vip},
+			found: "lost its lifetime",
+		},
 		{
 			name: "the network was restarted, and it came first", want: addresses(vip), was: addresses(vip), there: []string{vip, "!" + own},
-			off: addresses(vip), on: addresses(vip), found: "the host spoke from it",
+			off: addresses(vip), on: addresses(vip), found: "the host used it as its source address",
 		},
 		{name: "before an address of another subnet it may stand", want: addresses(vip), was: addresses(vip), there: []string{vip, "!10.1.0.11/24"}},
 		{name: "before another virtual one it may stand", want: addresses(vip), was: addresses(vip), there: []string{vip, "10.0.0.101/24"}},
 		{
 			name: "another prefix length beside it", want: addresses(vip), was: addresses(vip), there: []string{"!" + own, vip, "10.0.0.100/32"},
-			off: addresses("10.0.0.100/32"), found: "it was there as 10.0.0.100/32",
+			off: addresses("10.0.0.100/32"), found: "the address had been changed to 10.0.0.100/32",
 		},
 		{name: "the host's own address is left alone", want: addresses("10.0.0.11/32"), there: []string{"!" + own}},
 		{name: "what was put on in its place goes when it is back", want: addresses("10.0.0.11/32"), was: addresses("10.0.0.11/32"), there: []string{"10.0.0.11/32", "!" + own}, off: addresses("10.0.0.11/32")},

@@ -183,7 +183,7 @@ func (b *Balancer) apply(now time.Time, ev Event) {
 		b.kernelRead(now, ev)
 	case KernelFailed:
 		if ev.ID == b.kernel.asked {
-			b.kernelFailed(now, &b.kernel.readErr, "the table of IPVS cannot be read", ev.Err)
+			b.kernelFailed(now, &b.kernel.readErr, "the IPVS table cannot be read", ev.Err)
 		}
 	case Applied:
 		b.applied(now, ev.Err)
@@ -232,7 +232,7 @@ func (b *Balancer) tick(now time.Time) {
 // reconfigure replaces the configuration of a running balancer.
 func (b *Balancer) reconfigure(now time.Time, cfg Config) {
 	if err := cfg.Validate(); err != nil {
-		b.tell(true, "", "the new configuration is not used", err.Error())
+		b.tell(true, "", "the new configuration of the virtual servers is invalid, and was not applied", err.Error())
 		return
 	}
 	b.configure(cfg)

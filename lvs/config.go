@@ -106,7 +106,7 @@ func (c Config) Validate() error {
 		}
 		names[v.Name] = true
 		if len(v.Keys) == 0 {
-			return fmt.Errorf("virtual server %q: no service", v.Name)
+			return fmt.Errorf("virtual server %q has no address or fwmark", v.Name)
 		}
 		keys := make(map[ServiceKey]bool)
 		for _, k := range v.Keys {
@@ -130,13 +130,13 @@ func (v VirtualServer) validate() error {
 	for _, r := range v.Reals {
 		switch {
 		case !r.Addr.Addr().IsValid():
-			return errors.New("a real server without an address")
+			return errors.New("a real server has no address")
 		case seen[r.Addr]:
 			return fmt.Errorf("real server %s is given twice", r.Addr)
 		case r.Weight < 0 || r.Weight > MaxWeight:
 			return fmt.Errorf("real server %s: weight %d is not between 0 and %d", r.Addr, r.Weight, MaxWeight)
 		case r.SlowStart < 0:
-			return fmt.Errorf("real server %s: slow start %s", r.Addr, r.SlowStart)
+			return fmt.Errorf("real server %s: the slow start time (%s) must not be negative", r.Addr, r.SlowStart)
 		}
 		seen[r.Addr] = true
 	}

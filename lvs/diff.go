@@ -78,17 +78,17 @@ func (s DeleteService) String() string { return fmt.Sprintf("delete service %s",
 
 // String describes the step.
 func (s AddDestination) String() string {
-	return fmt.Sprintf("add destination of %s: %s", s.Key, s.Destination)
+	return fmt.Sprintf("add real server to %s: %s", s.Key, s.Destination)
 }
 
 // String describes the step.
 func (s EditDestination) String() string {
-	return fmt.Sprintf("edit destination of %s: %s", s.Key, s.Destination)
+	return fmt.Sprintf("edit real server of %s: %s", s.Key, s.Destination)
 }
 
 // String describes the step.
 func (s DeleteDestination) String() string {
-	return fmt.Sprintf("delete destination of %s: %s", s.Key, s.Addr)
+	return fmt.Sprintf("delete real server from %s: %s", s.Key, s.Addr)
 }
 
 // String describes the step.

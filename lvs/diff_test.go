@@ -116,7 +116,7 @@ func TestDiffSteps(t *testing.T) {
 		{"nothing", Table{}, Table{}, nil},
 		{"the kernel made it local", table(rr, server("10.0.0.1:80", Local, 1)), table(rr, server("10.0.0.1:80", DR, 1)), nil},
 		{"local, another weight", table(rr, server("10.0.0.1:80", Local, 1)), table(rr, server("10.0.0.1:80", DR, 2)), []string{
-			"edit destination of TCP 10.0.0.1:80: 10.0.0.1:80 DR weight 2",
+			"edit real server of TCP 10.0.0.1:80: 10.0.0.1:80 DR weight 2",
 		}},
 		{"another order", table(rr, server("10.9.0.1:80", NAT, 1), server("10.9.0.2:80", NAT, 1)), table(rr, server("10.9.0.2:80", NAT, 1), server("10.9.0.1:80", NAT, 1)), nil},
 		{
@@ -125,10 +125,10 @@ func TestDiffSteps(t *testing.T) {
 			table(Service{Scheduler: "wlc"}, server("10.9.0.1:80", NAT, 1), server("10.9.0.2:80", NAT, 1), server("10.9.0.4:80", NAT, 1)),
 			[]string{
 				"edit service TCP 10.0.0.1:80 wlc",
-				"add destination of TCP 10.0.0.1:80: 10.9.0.4:80 NAT weight 1",
-				"edit destination of TCP 10.0.0.1:80: 10.9.0.2:80 NAT weight 1",
-				"edit destination of TCP 10.0.0.1:80: 10.9.0.1:80 NAT weight 1",
-				"delete destination of TCP 10.0.0.1:80: 10.9.0.3:80",
+				"add real server to TCP 10.0.0.1:80: 10.9.0.4:80 NAT weight 1",
+				"edit real server of TCP 10.0.0.1:80: 10.9.0.2:80 NAT weight 1",
+				"edit real server of TCP 10.0.0.1:80: 10.9.0.1:80 NAT weight 1",
+				"delete real server from TCP 10.0.0.1:80: 10.9.0.3:80",
 			},
 		},
 	}

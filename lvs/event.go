@@ -129,7 +129,7 @@ func (k OverrideKind) MarshalText() ([]byte, error) { return []byte(k.String()),
 func (k *OverrideKind) UnmarshalText(text []byte) error {
 	i := slices.Index(overrideKinds[:], string(text))
 	if i < 0 {
-		return fmt.Errorf("%q is none of %s", text, strings.Join(overrideKinds[:], ", "))
+		return fmt.Errorf("%q is not a valid override: expected one of %s", text, strings.Join(overrideKinds[:], ", "))
 	}
 	*k = OverrideKind(i)
 	return nil

@@ -97,7 +97,8 @@ func (b *Balancer) drift(read State) {
 		return
 	}
 	k.repairs++
-	b.emit(Tell{Warning: true, Again: true, Text: "somebody else has changed the table of IPVS; corrected", Why: inWords(steps)})
+	const text = "somebody else has changed the IPVS table; solovip has corrected it"
+	b.emit(Tell{Warning: true, Again: true, Text: text, Why: inWords(steps)})
 }
 
 // applied processes the result of an Apply.
@@ -106,7 +107,7 @@ func (b *Balancer) applied(now time.Time, err string) {
 		b.kernel.applyErr = ""
 		return
 	}
-	b.kernelFailed(now, &b.kernel.applyErr, "the table of IPVS could not be changed", err)
+	b.kernelFailed(now, &b.kernel.applyErr, "the IPVS table could not be changed", err)
 }
 
 // kernelFailed marks the kernel's state as unknown and schedules another read. An error is logged only if it

@@ -57,13 +57,13 @@ func named(real netip.AddrPort) string {
 func effect(o Override) string {
 	switch o.Kind {
 	case NoOverride:
-		return "checks and configuration apply again"
+		return "override cleared, so the health checks and the configuration apply again"
 	case Drain:
-		return "weight 0 (connections, UDP flows and persistent clients stay with it)"
+		return "weight 0 (existing connections, UDP flows and persistent clients stay on this server)"
 	case OverrideWeight:
-		return fmt.Sprintf("weight %d while it is up", o.Weight)
+		return fmt.Sprintf("weight %d while the server is up", o.Weight)
 	case Disable:
-		return "removed from the table"
+		return "removed from the IPVS table"
 	}
 	panic("lvs: unknown override")
 }

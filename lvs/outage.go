@@ -13,8 +13,8 @@ type Outage struct {
 // Outages returns the virtual servers that do not serve as configured, by cause.
 func (b *Balancer) Outages() []Outage {
 	refused := Outage{Why: b.kernel.trouble(), Servers: []string{}}
-	none, weightless := Outage{Why: "too few real servers work"}, Outage{Why: "no real server has a weight above 0"}
-	sorry := Outage{Why: "the sorry server gets the connections, and nothing checks it", Partly: true}
+	none, weightless := Outage{Why: "too few real servers are up"}, Outage{Why: "no real server has a weight above 0"}
+	sorry := Outage{Why: "the sorry server gets the connections, and it has no health check", Partly: true}
 	few := Outage{Why: "the remaining real servers get the connections", Partly: true}
 	for _, s := range b.servers {
 		var cause *Outage

@@ -85,7 +85,7 @@ func (b *Balancer) judge(now time.Time, r *real) {
 		case c.known && !c.up:
 			alive, pending, why = false, false, c.reason()
 		case !c.known && r.unproven && alive:
-			alive, pending, why = false, true, cmp.Or(c.unmade, "not checked since it was down")
+			alive, pending, why = false, true, cmp.Or(c.unmade, "not checked again since the server was last down")
 		case !c.known && use.Alpha && alive && (!r.judged || !r.alive):
 			// A live server stays up when a reload adds a check.
 			alive, pending, why = false, true, cmp.Or(c.unmade, "not checked yet")

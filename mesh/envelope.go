@@ -75,9 +75,9 @@ type locks struct {
 }
 
 var (
-	errNoEnvelope = errors.New("no mesh traffic")
-	errOlder      = errors.New("mesh traffic of format 1")
-	errWrongKey   = errors.New("not sealed with the cluster's key")
+	errNoEnvelope = errors.New("the data is not solovip mesh traffic")
+	errOlder      = errors.New("the mesh traffic comes from an old release of solovip (format 1)")
+	errWrongKey   = errors.New("the traffic is not encrypted with this cluster's mesh key")
 )
 
 // newSeal returns the seal of a cluster with the given keys. Without keys nothing is encrypted.
@@ -109,7 +109,7 @@ func (s *seal) use(keys Keys) error {
 		return err
 	}
 	if id != s.id {
-		return errors.New("mesh key: it is the key of another cluster")
+		return errors.New("the new mesh key belongs to a different cluster")
 	}
 	next := &locks{fingerprint: keys.Fingerprint()}
 	for _, key := range [][]byte{keys.Seal, keys.Next, keys.Former} {

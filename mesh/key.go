@@ -40,7 +40,7 @@ func OneKey(key []byte) Keys { return Keys{Seal: key, First: key} }
 func NewKey(random io.Reader) ([]byte, error) {
 	key := make([]byte, keyBytes)
 	if _, err := io.ReadFull(random, key); err != nil {
-		return nil, fmt.Errorf("draw mesh key: %w", err)
+		return nil, fmt.Errorf("generate a mesh key: %w", err)
 	}
 	return key, nil
 }
@@ -74,7 +74,7 @@ func (k Keys) Fingerprint() string {
 	}
 	sum, err := hkdf.Key(sha256.New, bytes.Join([][]byte{k.Seal, k.Next, k.Former, k.First}, []byte{0}), nil, "solovip mesh fingerprint", 6)
 	if err != nil {
-		panic("mesh: 6 bytes are a valid length: " + err.Error())
+		panic("mesh: internal error: cannot compute the fingerprint of the key: " + err.Error())
 	}
 	return hex.EncodeToString(sum)
 }
@@ -114,8 +114,8 @@ func (k Keys) Text() []byte {
 func WriteKey(path string, key []byte) (err error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("mesh key file %s exists already and is not overwritten: "+
-			"all members of a cluster share one key; remove the file first if you mean to replace it", path)
+		return fmt.Errorf("mesh key file %s already exists and will not be overwritten, because all members of a cluster share one "+
+			"key; to replace the key, remove the file first", path)
 	}
 	if err != nil {
 		return fmt.Errorf("create mesh key file: %w", err)
@@ -142,7 +142,8 @@ func LoadKeys(path string) (Keys, error) {
 	// Without O_NONBLOCK opening a named pipe would block for ever.
 	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Keys{}, fmt.Errorf("read mesh key: %w; copy the file from another member, or run 'solovip join' with a join token; a new cluster gets one by 'solovip keygen'", err)
+		return Keys{}, fmt.Errorf("read mesh key: %w; copy the file from another member, or run 'solovip join' with a join token; "+
+			"for a new cluster, create a key with 'solovip keygen'", err)
 	}
 	if err != nil {
 		return Keys{}, fmt.Errorf("read mesh key: %w", err)
@@ -156,7 +157,7 @@ func LoadKeys(path string) (Keys, error) {
 		return Keys{}, fmt.Errorf("mesh key file %s is not a regular file", path)
 	}
 	if perm := info.Mode().Perm(); perm&0o077 != 0 {
-		return Keys{}, fmt.Errorf("mesh key file %s has mode %04o, others than its owner may use it: run 'chmod 600 %s'",
+		return Keys{}, fmt.Errorf("mesh key file %s has mode %04o, so users other than its owner can access it: run 'chmod 600 %s'",
 			path, perm, path)
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxKeyFile))
@@ -168,7 +169,8 @@ func LoadKeys(path string) (Keys, error) {
 		return Keys{}, fmt.Errorf("mesh key file %s: %w", path, err)
 	}
 	if err != nil {
-		return Keys{}, fmt.Errorf("mesh key file %s: %w; copy the file from another member; a new cluster gets one by 'solovip keygen'", path, err)
+		return Keys{}, fmt.Errorf("mesh key file %s: %w; copy the file from another member; for a new cluster, "+
+			"create a key with 'solovip keygen'", path, err)
 	}
 	return keys, nil
 }
@@ -190,7 +192,7 @@ func ParseKeys(text []byte) (Keys, error) {
 		}
 		if word == wordFormat {
 			if _, err := strconv.ParseUint(words[1], 10, 32); err != nil { // it may be a key, which no error may show
-				return Keys{}, fmt.Errorf("line %d: the format is no number", number)
+				return Keys{}, fmt.Errorf("line %d: the value after \"format\" is not a number", number)
 			}
 			if _, err := format.Parse(words[1]); err != nil {
 				return Keys{}, err
@@ -200,28 +202,28 @@ func ParseKeys(text []byte) (Keys, error) {
 		if word == wordStep {
 			var err error
 			if k.Step, err = strconv.ParseUint(words[1], 10, 32); err != nil {
-				return Keys{}, fmt.Errorf("line %d: the step is no number", number)
+				return Keys{}, fmt.Errorf("line %d: the value after \"step\" is not a number", number)
 			}
 			continue
 		}
 		place := places[word]
 		switch {
 		case len(words) > 2 || place == nil:
-			return Keys{}, fmt.Errorf("line %d: more than a key", number)
+			return Keys{}, fmt.Errorf("line %d: unexpected text next to the key", number)
 		case *place != nil:
-			return Keys{}, fmt.Errorf("line %d: a second key", number)
+			return Keys{}, fmt.Errorf("line %d: an earlier line already defines this key", number)
 		}
 		decoded, err := base64.StdEncoding.DecodeString(words[len(words)-1])
 		if err != nil {
-			return Keys{}, fmt.Errorf("line %d: not base64", number)
+			return Keys{}, fmt.Errorf("line %d: the key is not valid base64", number)
 		}
 		if len(decoded) != keyBytes {
-			return Keys{}, fmt.Errorf("line %d: a key of %d bytes; %d are needed", number, len(decoded), keyBytes)
+			return Keys{}, fmt.Errorf("line %d: the key is %d bytes long, but must be %d bytes", number, len(decoded), keyBytes)
 		}
 		*place = decoded
 	}
 	if k.Seal == nil {
-		return Keys{}, errors.New("no key in it")
+		return Keys{}, errors.New("the file contains no key")
 	}
 	if k.First == nil {
 		k.First = k.Seal

@@ -33,7 +33,7 @@ func TestKeyFileRoundTrip(t *testing.T) {
 		t.Errorf("LoadKeys: %v; the key came back: %v", err, bytes.Equal(got.Seal, key))
 	}
 
-	if err := WriteKey(path, make([]byte, keyBytes)); err == nil || !strings.Contains(err.Error(), "not overwritten") {
+	if err := WriteKey(path, make([]byte, keyBytes)); err == nil || !strings.Contains(err.Error(), "will not be overwritten") {
 		t.Errorf("WriteKey over a key: %v", err)
 	}
 	if got, err := LoadKeys(path); err != nil || !bytes.Equal(got.Seal, key) {
@@ -56,15 +56,15 @@ func TestLoadKeyRefuses(t *testing.T) {
 	}{
 		{"readable by the group", good, 0o640, "chmod 600"},
 		{"readable by all", good, 0o604, "chmod 600"},
-		{"empty", "", 0o600, "no key in it"},
-		{"only comments", "# a key\n\n", 0o600, "no key in it"},
-		{"not base64", "# a key\nsecret!\n", 0o600, "line 2: not base64"},
-		{"too short", "c2VjcmV0\n", 0o600, "line 1: a key of 6 bytes"},
-		{"two keys", good + good, 0o600, "line 2: a second key"},
-		{"two next keys", good + "next " + good + "next " + good, 0o600, "line 3: a second key"},
-		{"another word", good + "old " + good, 0o600, "line 2: more than a key"},
-		{"a step that is no number", good + "step two", 0o600, "line 2: the step"},
-		{"no key in use", "next " + good, 0o600, "no key in it"},
+		{"empty", "", 0o600, "the file contains no key"},
+		{"only comments", "# a key\n\n", 0o600, "the file contains no key"},
+		{"not base64", "# a key\nsecret!\n", 0o600, "line 2: the key is not valid base64"},
+		{"too short", "c2VjcmV0\n", 0o600, "line 1: the key is 6 bytes long"},
+		{"two keys", good + good, 0o600, "line 2: an earlier line already defines this key"},
+		{"two next keys", good + "next " + good + "next " + good, 0o600, "line 3: an earlier line already defines this key"},
+		{"another word", good + "old " + good, 0o600, "line 2: unexpected text next to the key"},
+		{"a step that is no number", good + "step two", 0o600, `line 2: the value after "step"`},
+		{"no key in use", "next " + good, 0o600, "the file contains no key"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "mesh.key")

@@ -68,8 +68,7 @@ func (m *Mesh) relink(ctx context.Context, readers *sync.WaitGroup, told map[Net
 			links = append(links, l)
 			m.cfg.Logger.Info("the mesh uses an additional network", "interface", n.Interface, "address", n.Own.Addr())
 		} else if failed[n] = true; !told[n] {
-			m.cfg.Logger.Info("the mesh cannot use an additional network yet, "+
-				"trying again until it can", "interface", n.Interface, "err", err)
+			m.cfg.Logger.Info("the mesh cannot use an additional network yet; retrying", "interface", n.Interface, "err", err)
 		}
 	}
 	m.mu.Lock()

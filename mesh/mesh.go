@@ -178,7 +178,7 @@ func randomNumber() uint64 {
 
 // complete checks the configuration and sets the defaults.
 func (c *Config) complete() error {
-	if err := errors.Join(checkText("this member", c.Name, maxName), checkText("the cluster", c.Cluster, maxName)); err != nil {
+	if err := errors.Join(checkText("local member", c.Name, maxName), checkText("cluster", c.Cluster, maxName)); err != nil {
 		return err
 	}
 	c.Bind = netip.AddrPortFrom(c.Bind.Addr().Unmap(), c.Bind.Port())
@@ -186,7 +186,7 @@ func (c *Config) complete() error {
 		return fmt.Errorf("own address: %w", err)
 	}
 	if c.Bind.Port() == 0 {
-		return errors.New("no port to listen on")
+		return errors.New("the port to listen on (mesh_port) is not set")
 	}
 	var err error
 	if c.Peers, err = c.checkPeers(c.Peers); err != nil {
@@ -196,21 +196,22 @@ func (c *Config) complete() error {
 	case 16, 24, 32:
 	case 0:
 		if !c.Insecure {
-			return errors.New("no key: set key_file (made with 'solovip keygen'), or say 'insecure on' to run unencrypted")
+			return errors.New("no mesh key is configured: set key_file (create the file with 'solovip keygen'), " +
+				"or set 'insecure on' to run unencrypted")
 		}
 		c.Keys = Keys{}
 	default:
-		return fmt.Errorf("key of %d bytes; 16, 24 or 32 are needed", len(c.Keys.Seal))
+		return fmt.Errorf("the mesh key is %d bytes long, but must be 16, 24 or 32 bytes", len(c.Keys.Seal))
 	}
 	c.Interval = cmp.Or(c.Interval, defaultInterval)
 	if c.Interval < minInterval || c.Interval > maxInterval {
-		return fmt.Errorf("interval %v; at least %v, at most %v", c.Interval, minInterval, maxInterval)
+		return fmt.Errorf("the interval between mesh reports is %v, but must be between %v and %v", c.Interval, minInterval, maxInterval)
 	}
 	if c.Port != nil && c.Port.bind != c.Bind {
-		return fmt.Errorf("own address is %v, and the port is at %v", c.Bind, c.Port.bind)
+		return fmt.Errorf("this member's mesh address is %v, but the shared mesh port listens on %v", c.Bind, c.Port.bind)
 	}
 	if c.Deliver == nil || c.Logger == nil {
-		return errors.New("no one to deliver to, or no logger")
+		return errors.New("internal error: Config.Deliver and Config.Logger must be set")
 	}
 	return nil
 }
@@ -245,7 +246,8 @@ func (m *Mesh) Publish(r arbiter.Report) error {
 		const overhead = 1 << 14 // more than everything but the claims can need
 		n := len(appendJSON(kindReports, next))
 		if n > maxMessage-overhead {
-			return fmt.Errorf("publish: report of %d bytes; at most %d", n, maxMessage-overhead)
+			return fmt.Errorf("cannot publish this member's status report: it is %d bytes long, and the limit is %d",
+				n, maxMessage-overhead)
 		}
 		isNewList = n > maxPacket && len(next.Claims) > 0
 	}
@@ -263,7 +265,7 @@ func (m *Mesh) Publish(r arbiter.Report) error {
 // Use replaces the keys, while the mesh runs, too. It returns an error if they are of another cluster.
 func (m *Mesh) Use(keys Keys) error {
 	if keys.Seal == nil {
-		return errors.New("mesh key: there is none")
+		return errors.New("cannot change the mesh key: no new key was given")
 	}
 	return m.seal.use(keys)
 }

@@ -217,20 +217,20 @@ func TestNewRefuses(t *testing.T) {
 		spoil func(*Config)
 		want  string
 	}{
-		{"no name", func(c *Config) { c.Name = "" }, "without a name"},
-		{"no cluster", func(c *Config) { c.Cluster = "" }, "cluster without a name"},
+		{"no name", func(c *Config) { c.Name = "" }, "the name of the local member is empty"},
+		{"no cluster", func(c *Config) { c.Cluster = "" }, "the name of the cluster is empty"},
 		{"no address", func(c *Config) { c.Bind = netip.AddrPort{} }, "not the address of a host"},
 		{"any address", func(c *Config) { c.Bind = netip.MustParseAddrPort("0.0.0.0:7946") }, "not the address of a host"},
 		{"a link-local address", func(c *Config) { c.Bind = netip.MustParseAddrPort("[fe80::1%eth0]:7946") }, "zone"},
-		{"no port", func(c *Config) { c.Bind = netip.AddrPortFrom(peers[0].Addr, 0) }, "no port"},
-		{"a peer of the same name", func(c *Config) { c.Peers[0].Name = "lb01" }, "another member has"},
-		{"a peer at the same address", func(c *Config) { c.Peers[1].Addr = c.Peers[0].Addr }, "another member has"},
+		{"no port", func(c *Config) { c.Bind = netip.AddrPortFrom(peers[0].Addr, 0) }, "(mesh_port) is not set"},
+		{"a peer of the same name", func(c *Config) { c.Peers[0].Name = "lb01" }, "same name or address as another member"},
+		{"a peer at the same address", func(c *Config) { c.Peers[1].Addr = c.Peers[0].Addr }, "same name or address as another member"},
 		{"a peer without an address", func(c *Config) { c.Peers[1].Addr = netip.Addr{} }, "not the address of a host"},
-		{"too many peers", func(c *Config) { c.Peers = make([]Peer, maxMembers) }, "at most 64"},
+		{"too many peers", func(c *Config) { c.Peers = make([]Peer, maxMembers) }, "the limit is 64"},
 		{"no key", func(c *Config) { c.Keys = Keys{} }, "insecure on"},
-		{"a key too short", func(c *Config) { c.Keys = OneKey(testKey[:15]) }, "key of 15 bytes"},
-		{"a hectic interval", func(c *Config) { c.Interval = time.Millisecond }, "at least 10ms"},
-		{"nobody to deliver to", func(c *Config) { c.Deliver = nil }, "no one to deliver to"},
+		{"a key too short", func(c *Config) { c.Keys = OneKey(testKey[:15]) }, "key is 15 bytes long"},
+		{"a hectic interval", func(c *Config) { c.Interval = time.Millisecond }, "must be between 10ms"},
+		{"nobody to deliver to", func(c *Config) { c.Deliver = nil }, "Config.Deliver"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			cfg := configOf(peers, 0)
@@ -388,7 +388,7 @@ func TestRestartWithLostIncarnationIsHeard(t *testing.T) {
 	})
 	lb02.await(t, mark, "lb01 alive again", alive("lb01", true))
 	await.That(t, "lb01 logs it", func() bool {
-		return strings.Contains(await.Seen(t, second.logged()), "a peer remembers a later run")
+		return strings.Contains(await.Seen(t, second.logged()), "a peer remembers a higher start counter")
 	})
 }
 

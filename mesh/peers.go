@@ -77,7 +77,7 @@ func (m *Mesh) newPeer(p Peer) *peer {
 // checkPeers checks the peers as New promises, and returns them with unmapped addresses.
 func (c *Config) checkPeers(peers []Peer) ([]Peer, error) {
 	if len(peers) >= maxMembers {
-		return nil, fmt.Errorf("%d members; at most %d", len(peers)+1, maxMembers)
+		return nil, fmt.Errorf("the cluster has %d members, but the limit is %d", len(peers)+1, maxMembers)
 	}
 	names, addrs := map[string]bool{c.Name: true}, map[netip.Addr]bool{c.Bind.Addr(): true}
 	peers = slices.Clone(peers)
@@ -88,7 +88,7 @@ func (c *Config) checkPeers(peers []Peer) ([]Peer, error) {
 			return nil, fmt.Errorf("peer %q: %w", p.Name, err)
 		}
 		if names[p.Name] || addrs[p.Addr] {
-			return nil, fmt.Errorf("peer %s %s: another member has that name or address", p.Name, p.Addr)
+			return nil, fmt.Errorf("peer %s (%s) has the same name or address as another member", p.Name, p.Addr)
 		}
 		names[p.Name], addrs[p.Addr] = true, true
 	}
@@ -101,7 +101,7 @@ func checkAddr(a netip.Addr) error {
 	case !a.IsValid() || a.IsUnspecified() || a.IsMulticast():
 		return fmt.Errorf("%v is not the address of a host", a)
 	case a.Zone() != "":
-		return fmt.Errorf("%v has a zone, which means something on one host only; use another address", a)
+		return fmt.Errorf("%v includes a zone, which is only valid on one host; use an address without a zone", a)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func NewPort(bind netip.AddrPort, log *slog.Logger) (*Port, error) {
 		return nil, fmt.Errorf("mesh port: own address: %w", err)
 	}
 	if bind.Port() == 0 {
-		return nil, errors.New("mesh port: no port to listen on")
+		return nil, errors.New("the port to listen on (mesh_port) is not set")
 	}
 	return &Port{
 		bind: bind, log: log, often: repeats.New(log, "source"), up: make(chan struct{}),
@@ -142,7 +142,8 @@ func (p *Port) attach(m *Mesh) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.meshes[m.seal.id] != nil {
-		return fmt.Errorf("mesh: cluster %s runs here already, with the same key: one of them needs another name", m.cfg.Cluster)
+		return fmt.Errorf("mesh: a cluster named %s with the same mesh key is already running on this host: "+
+			"rename one of the two clusters", m.cfg.Cluster)
 	}
 	p.meshes[m.seal.id] = m
 	add(p.names, m.cfg.Cluster, 1)
@@ -216,7 +217,7 @@ func (p *Port) find(b []byte, from netip.Addr) (*Mesh, []byte) {
 	return nil, nil
 }
 
-var errOtherCluster = errors.New("of another cluster")
+var errOtherCluster = errors.New("the mesh traffic belongs to a different cluster")
 
 // refuse counts traffic that belongs to no mesh here, and logs it.
 func (p *Port) refuse(from netip.Addr, cluster string, why error) {
@@ -231,10 +232,11 @@ func (p *Port) refuse(from netip.Addr, cluster string, why error) {
 			"source", from, "name", cluster)
 	case errors.Is(why, errNewer):
 		p.counts.newer.Add(1)
-		p.often.Warn("mesh message dropped: a member runs a newer version of solovip; upgrade this one, too", "source", from)
+		p.often.Warn("mesh message dropped: the sender runs a newer version of solovip; upgrade solovip on this host too", "source", from)
 	case errors.Is(why, errOlder):
 		p.counts.otherCluster.Add(1)
-		p.often.Warn("mesh traffic dropped: a member runs a release of solovip that is too old; upgrade all hosts within seconds", "source", from, "name", cluster)
+		p.often.Warn("mesh traffic dropped: the sender runs a release of solovip that is too old; "+
+			"upgrade all hosts within a few seconds of each other", "source", from, "name", cluster)
 	default:
 		p.counts.otherCluster.Add(1)
 		p.often.Warn("traffic on the mesh port dropped: it is not from a solovip mesh", "source", from)
@@ -251,7 +253,7 @@ func (p *Port) readPackets(ctx context.Context) {
 			return
 		}
 		if err != nil {
-			p.log.Debug("read mesh socket", "err", err)
+			p.log.Debug("cannot read from the mesh socket", "err", err)
 			wait.Pause(ctx, readBackoff)
 			continue
 		}
@@ -272,7 +274,7 @@ func (p *Port) acceptStreams(ctx context.Context, all *sync.WaitGroup) {
 			return
 		}
 		if err != nil {
-			p.log.Debug("accept mesh stream", "err", err)
+			p.log.Debug("cannot accept a TCP connection on the mesh port", "err", err)
 			wait.Pause(ctx, readBackoff)
 			continue
 		}
@@ -371,7 +373,7 @@ func readEnvelope(conn io.Reader) ([]byte, error) {
 	}
 	n := int64(binary.BigEndian.Uint32(length[:]))
 	if n > int64(maxEnvelope) {
-		return nil, fmt.Errorf("envelope of %d bytes; at most %d", n, maxEnvelope)
+		return nil, fmt.Errorf("the mesh message is %d bytes long, but the limit is %d", n, maxEnvelope)
 	}
 	b, err := io.ReadAll(io.LimitReader(conn, n))
 	if err == nil && int64(len(b)) < n {

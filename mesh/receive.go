@@ -89,8 +89,9 @@ func (m *Mesh) open(sealed []byte, addr netip.Addr) (from *peer, e envelope, v f
 	case from == nil: // the key may have leaked, and without a key the address is the only check
 		m.noteUnlisted(addr)
 		m.counts.notMember.Add(1)
-		m.often.Warn("mesh traffic dropped: the address is not in the cluster block; "+
-			"a new member comes in by `solovip member add`, a new machine with the name of a member by `solovip member replace`, or in mode veto by the cluster block of all members", "source", addr)
+		m.often.Warn("mesh traffic dropped: the source address is not in the cluster block; add a new member with "+
+			"`solovip member add`, or use `solovip member replace` for a new machine that has the name of a member; "+
+			"in mode veto, edit the cluster block on all members instead", "source", addr)
 	default:
 		v = m.judge(from, e.proof)
 	}
@@ -133,8 +134,9 @@ func (m *Mesh) judge(from *peer, proof fresh.Proof) fresh.Verdict {
 		m.greet(from, answer)
 	}
 	if tell {
-		m.cfg.Logger.Warn("mesh traffic dropped: it cannot be proven to be new; the member does not reach this one by any path "+
-			"(open UDP mesh_port from here to there), or somebody replays recorded packets", "member", from.Name, "source", from.Addr)
+		m.cfg.Logger.Warn("mesh traffic dropped: it failed the replay check; either this host's packets do not reach that member "+
+			"(open mesh_port for UDP in that direction), or somebody is replaying recorded packets",
+			"member", from.Name, "source", from.Addr)
 	}
 	return v
 }
@@ -166,7 +168,7 @@ func (p *peer) doubt(proven bool, now time.Time) (tell bool) {
 func (m *Mesh) greet(to *peer, proof fresh.Proof) {
 	if err := m.transmit(to, m.detour(letter{to: to}), m.seal.close(envelope{contents: greeting, proof: proof})); err != nil {
 		m.counts.unsent.Add(1)
-		m.cfg.Logger.Debug("greet mesh peer", "peer", to.Name, "err", err)
+		m.cfg.Logger.Debug("cannot send a handshake packet to a mesh peer", "peer", to.Name, "err", err)
 	}
 }
 
@@ -179,7 +181,7 @@ func (m *Mesh) receive(from *peer, e envelope, v fresh.Verdict, by kindOfPath) {
 	}
 	if errors.Is(err, errNewer) {
 		m.counts.newer.Add(1)
-		m.often.Warn("mesh message dropped: a member runs a newer version of solovip; upgrade this one, too")
+		m.often.Warn("mesh message dropped: the sender runs a newer version of solovip; upgrade solovip on this host too")
 		m.other(from.Addr, err)
 		return
 	}
@@ -213,7 +215,7 @@ func (m *Mesh) receive(from *peer, e envelope, v fresh.Verdict, by kindOfPath) {
 // stranger counts a name that belongs to no peer, and logs it.
 func (m *Mesh) stranger(name string) {
 	m.counts.stranger.Add(1)
-	m.often.Warn("mesh message dropped: its member is not in the cluster block; "+
+	m.often.Warn("mesh message dropped: it names a member that is not in the cluster block; "+
 		"the block must be the same on all members", "member", name)
 }
 
@@ -269,7 +271,8 @@ func (m *Mesh) receiveReports(from *peer, msg message, made fresh.Stamp, v fresh
 	raised := m.catchUp(msg.Yours)
 	m.mu.Unlock()
 	if raised != 0 {
-		m.cfg.Logger.Info("a peer remembers a later run of this member; continuing from there",
+		m.cfg.Logger.Info("a peer remembers a higher start counter for this member; "+
+			"this member has raised its own counter so that its reports are accepted",
 			"peer", from.Name, "incarnation", raised)
 	}
 	for _, name := range strangers {

@@ -224,7 +224,7 @@ func (m *Mesh) nextOwn(leaving bool) (passedOn, bool) {
 func (m *Mesh) sendPacket(p *peer, also *addedPath, b []byte) {
 	if err := m.transmit(p, also, b); err != nil {
 		m.counts.unsent.Add(1)
-		m.cfg.Logger.Debug("send mesh packet", "peer", p.Name, "err", err)
+		m.cfg.Logger.Debug("cannot send a UDP packet to a mesh peer", "peer", p.Name, "err", err)
 	}
 }
 
@@ -254,7 +254,7 @@ func (m *Mesh) sendStream(p *peer, instead *addedPath, messages [][]byte, most i
 			if err := m.writeStream(p, instead, m.seal.close(envelope{word, proof, b})); err != nil {
 				refused = boottime.Now()
 				m.counts.unsent.Add(1)
-				m.cfg.Logger.Debug("send mesh stream", "peer", p.Name, "err", err)
+				m.cfg.Logger.Debug("cannot send a message to a mesh peer over TCP", "peer", p.Name, "err", err)
 			}
 		}
 		m.mu.Lock()
@@ -351,7 +351,7 @@ func (m *Mesh) join(p *peer, pause time.Duration) {
 		tell := err != nil && p.failures == 2 && m.list != nil // after the first failure the peer may just be starting
 		m.mu.Unlock()
 		if tell {
-			m.cfg.Logger.Info("mesh peer cannot be joined, trying again until it can",
+			m.cfg.Logger.Info("cannot connect to a mesh peer; retrying",
 				"peer", p.Name, "err", joinError(err))
 		}
 	})
@@ -408,15 +408,15 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 		p := m.peer(n.Name)
 		if p == nil {
 			m.stranger(cutText(n.Name, maxName))
-			return errors.New("not a configured member")
+			return errors.New("the host is not a configured member of the cluster")
 		}
 		want = p.Addr
 	}
 	if !n.Addr.Equal(want.AsSlice()) || n.Port != m.cfg.Bind.Port() {
 		m.counts.stranger.Add(1)
-		m.often.Warn("mesh member has another address than in the cluster block here; "+
+		m.often.Warn("a mesh member's address differs from the one in this host's cluster block; "+
 			"the block must be the same on all members", "member", n.Name, "here", want, "address", n.Address())
-		return fmt.Errorf("configured with the address %s port %d", want, m.cfg.Bind.Port())
+		return fmt.Errorf("the cluster block expects this member at address %s, port %d", want, m.cfg.Bind.Port())
 	}
 	return nil
 }

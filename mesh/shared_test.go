@@ -91,7 +91,7 @@ func TestMeshesShareAPort(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := twice.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "runs here already") {
+	if err := twice.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "is already running on this host") {
 		t.Errorf("the same cluster twice: %v", err)
 	}
 }

@@ -58,7 +58,7 @@ func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("mesh packet to %q: %w", addr, err)
+		return time.Time{}, fmt.Errorf("send a mesh packet to %q: %w", addr, err)
 	}
 	if p := t.mesh.peerAt(to.Addr()); p != nil {
 		err = t.mesh.write(p, gossip, b)
@@ -76,11 +76,11 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return nil, fmt.Errorf("mesh stream to %q: %w", addr, err)
+		return nil, fmt.Errorf("open a mesh connection to %q: %w", addr, err)
 	}
 	p := t.mesh.peerAt(to.Addr())
 	if p == nil {
-		return nil, fmt.Errorf("mesh stream to %s: not a configured member", addr)
+		return nil, fmt.Errorf("open a mesh connection to %s: no configured member has this address", addr)
 	}
 	conn, err := t.mesh.port.dial(t.ctx, p.to, timeout)
 	if err != nil {
@@ -128,7 +128,7 @@ func (t *transport) stream(conn net.Conn, p *peer, unread []byte) *stream {
 	}
 }
 
-var errUnproven = errors.New("not proven to be new")
+var errUnproven = errors.New("the mesh message failed the replay check")
 
 // Read reads from the present envelope, or from the next one if nothing is left.
 func (s *stream) Read(b []byte) (int, error) {

@@ -123,9 +123,9 @@ func (s stamp) newer(old stamp) bool {
 }
 
 var (
-	errNewer   = errors.New("message of a newer version")
-	errUnknown = errors.New("message of an unknown kind")
-	errTooLong = fmt.Errorf("message longer than %d bytes", maxMessage)
+	errNewer   = errors.New("the mesh message comes from a newer version of solovip")
+	errUnknown = errors.New("the mesh message has an unknown type")
+	errTooLong = fmt.Errorf("the mesh message is longer than the limit of %d bytes", maxMessage)
 )
 
 // encode encodes m, which must keep to the limits.
@@ -137,7 +137,7 @@ func encode(m message) []byte {
 func appendJSON(k kind, v any) []byte {
 	body, err := json.Marshal(v)
 	if err != nil {
-		panic("mesh: a message is plain data and can be encoded: " + err.Error())
+		panic("mesh: internal error: cannot encode a message: " + err.Error())
 	}
 	return append([]byte{wireVersion<<4 | byte(k)}, body...)
 }
@@ -155,7 +155,7 @@ func parse(b []byte) (message, error) {
 		if version > wireVersion {
 			return message{}, errNewer
 		}
-		return message{}, fmt.Errorf("message of version %d", version)
+		return message{}, fmt.Errorf("the mesh message uses protocol version %d, which is no longer supported", version)
 	}
 	m := message{kind: kind(b[0] & 0x0f)}
 	if m.kind < kindReports || m.kind > kindAnswer {
@@ -179,7 +179,8 @@ func (m *message) check() error {
 	case kindReports:
 		m.Request, m.Answer = nil, nil
 		if len(m.Reports) > maxMembers || len(m.Lists) > maxMembers {
-			return fmt.Errorf("%d reports and %d lists in a message; at most %d", len(m.Reports), len(m.Lists), maxMembers)
+			return fmt.Errorf("the mesh message contains %d status reports and %d lists, but the limit is %d of each",
+				len(m.Reports), len(m.Lists), maxMembers)
 		}
 		for _, r := range m.Reports {
 			if err := errors.Join(checkReport(r.Report), r.Patch.check(r.Node)); err != nil {
@@ -189,13 +190,13 @@ func (m *message) check() error {
 	case kindRequest:
 		m.Reports, m.Answer = nil, nil
 		if m.Request == nil {
-			return errors.New("message without its request")
+			return errors.New("the mesh message is marked as a request, but contains no request")
 		}
 		return checkRequest(*m.Request)
 	case kindAnswer:
 		m.Reports, m.Request = nil, nil
 		if m.Answer == nil {
-			return errors.New("message without its answer")
+			return errors.New("the mesh message is marked as an answer, but contains no answer")
 		}
 		return checkAnswer(*m.Answer)
 	}
@@ -205,29 +206,30 @@ func (m *message) check() error {
 func checkRequest(r arbiter.Request) error {
 	return errors.Join(checkText("asking member", r.From, maxName),
 		checkText("asked member", r.To, maxName),
-		checkText("claim", r.Claim, maxText),
-		checkText("member in whose favour", cmp.Or(r.For, "anyone"), maxName),
+		checkText("resource group", r.Claim, maxText),
+		checkText("member on whose behalf the request is made", cmp.Or(r.For, "anyone"), maxName),
 		checkText("list of members", cmp.Or(r.Members, "none"), maxText),
-		checkSpan("promise", r.Bind),
+		checkSpan("duration of the vote", r.Bind),
 		checkHas(r.Has),
 		checkProposal(r.Proposal))
 }
 
 func checkHas(has string) error {
 	if len(has) > maxHas || !utf8.ValidString(has) {
-		return fmt.Errorf("addresses and services of a resource group, %d bytes: at most %d, and UTF-8", len(has), maxHas)
+		return fmt.Errorf("a resource group's list of addresses and services (%d bytes) must be valid UTF-8 and at most %d bytes "+
+			"long", len(has), maxHas)
 	}
 	return nil
 }
 
 func checkAnswer(a arbiter.Answer) error {
 	if len(a.Why) > maxWhy {
-		return fmt.Errorf("reason of %d bytes; at most %d", len(a.Why), maxWhy)
+		return fmt.Errorf("the reason in a mesh answer is %d bytes long, but the limit is %d", len(a.Why), maxWhy)
 	}
 	return errors.Join(checkText("answering member", a.From, maxName),
 		checkText("asking member", a.To, maxName),
-		checkText("claim", a.Claim, maxText),
-		checkSpan("promise", a.Bind), checkSpan("stopping of guarded services", a.GuardLimit),
+		checkText("resource group", a.Claim, maxText),
+		checkSpan("duration of the vote", a.Bind), checkSpan("time limit for stopping guarded services", a.GuardLimit),
 		checkMembers(a.Members), checkProposal(a.Proposal))
 }
 
@@ -237,7 +239,7 @@ func checkProposal(p *arbiter.Proposal) error {
 	case p == nil:
 		return nil
 	case p.Number > maxNumber:
-		return fmt.Errorf("proposal %d; at most %d", p.Number, uint64(maxNumber))
+		return fmt.Errorf("a proposed change of the members has the number %d, but the limit is %d", p.Number, uint64(maxNumber))
 	}
 	return errors.Join(checkText("proposing member", cmp.Or(p.By, "nobody"), maxName), checkMembers(p.Members))
 }
@@ -247,9 +249,10 @@ func checkMembers(m *arbiter.Members) error {
 	case m == nil:
 		return nil
 	case len(m.List) > maxMembers || len(m.Former) > maxMembers:
-		return fmt.Errorf("list of %d members, formerly %d; at most %d", len(m.List), len(m.Former), maxMembers)
+		return fmt.Errorf("the list of members has %d entries and the previous list had %d, but the limit is %d",
+			len(m.List), len(m.Former), maxMembers)
 	case m.Epoch > maxNumber:
-		return fmt.Errorf("list of members of epoch %d; at most %d", m.Epoch, uint64(maxNumber))
+		return fmt.Errorf("the list of members has the version number (epoch) %d, but the limit is %d", m.Epoch, uint64(maxNumber))
 	}
 	for _, o := range m.List {
 		if err := errors.Join(checkText("member", o.Name, maxName), checkAddr(o.Address)); err != nil {
@@ -267,7 +270,7 @@ func checkMembers(m *arbiter.Members) error {
 // checkSpan checks that a duration can be added to a time.
 func checkSpan(what string, d time.Duration) error {
 	if d < 0 || d > maxSpan {
-		return fmt.Errorf("%s of %v; 0 to %v", what, d, maxSpan)
+		return fmt.Errorf("the %s is %v, but must be between 0 and %v", what, d, maxSpan)
 	}
 	return nil
 }
@@ -278,28 +281,34 @@ func checkReport(r arbiter.Report) error {
 		return err
 	}
 	if r.Incarnation > maxNumber || r.Epoch > maxNumber {
-		return fmt.Errorf("report of %s has incarnation %d and epoch %d; at most %d", r.Node, r.Incarnation, r.Epoch, uint64(maxNumber))
+		return fmt.Errorf("the status report of %s has the start counter %d and the member list version %d, "+
+			"but the limit for each is %d", r.Node, r.Incarnation, r.Epoch, uint64(maxNumber))
 	}
 	if v := r.Parting.Vote; errors.Join(checkSpan("", v.For), checkSpan("", v.Bind)) != nil {
-		return fmt.Errorf("report of %s has a parting vote for %v that binds for %v; 0 to %v", r.Node, v.For, v.Bind, maxSpan)
+		return fmt.Errorf("the shutdown vote in the status report of %s is valid for %v and binding for %v, "+
+			"but both must be between 0 and %v", r.Node, v.For, v.Bind, maxSpan)
 	}
 	if len(r.Blocked) > maxWhy {
-		return fmt.Errorf("report of %s: reason of %d bytes; at most %d", r.Node, len(r.Blocked), maxWhy)
+		return fmt.Errorf("the status report of %s contains a reason that is %d bytes long, but the limit is %d",
+			r.Node, len(r.Blocked), maxWhy)
 	}
 	if len(r.Claims) > maxClaims {
-		return fmt.Errorf("report of %s has %d resource groups; at most %d", r.Node, len(r.Claims), maxClaims)
+		return fmt.Errorf("the status report of %s lists %d resource groups, but the limit is %d", r.Node, len(r.Claims), maxClaims)
 	}
 	for _, c := range r.Claims {
-		if err := errors.Join(checkText("claim", c.Claim, maxText), checkSpan("stopping of guarded services", c.GuardLimit)); err != nil {
+		const stopLimit = "time limit for stopping guarded services"
+		if err := errors.Join(checkText("resource group", c.Claim, maxText), checkSpan(stopLimit, c.GuardLimit)); err != nil {
 			return fmt.Errorf("report of %s: %w", r.Node, err)
 		}
 		for _, s := range []string{c.State, c.Address} {
 			if len(s) > maxText || !utf8.ValidString(s) {
-				return fmt.Errorf("report of %s: state or address %.64q of resource group %s is too long or not UTF-8", r.Node, s, c.Claim)
+				return fmt.Errorf("in the status report of %s, the state or address %.64q of resource group %s is too long or not "+
+					"valid UTF-8", r.Node, s, c.Claim)
 			}
 		}
 		if len(c.Barred) > maxWhy {
-			return fmt.Errorf("report of %s: reason of %d bytes; at most %d", r.Node, len(c.Barred), maxWhy)
+			return fmt.Errorf("the status report of %s contains a reason that is %d bytes long, but the limit is %d",
+				r.Node, len(c.Barred), maxWhy)
 		}
 	}
 	return nil
@@ -310,11 +319,11 @@ func checkReport(r arbiter.Report) error {
 func checkText(what, s string, limit int) error {
 	switch {
 	case s == "":
-		return fmt.Errorf("%s without a name", what)
+		return fmt.Errorf("the name of the %s is empty", what)
 	case len(s) > limit:
-		return fmt.Errorf("name of %s of %d bytes; at most %d", what, len(s), limit)
+		return fmt.Errorf("the name of the %s is %d bytes long, but the limit is %d", what, len(s), limit)
 	case !utf8.ValidString(s):
-		return fmt.Errorf("name %q of %s is not UTF-8", s, what)
+		return fmt.Errorf("the name %q of the %s is not valid UTF-8", s, what)
 	}
 	return nil
 }

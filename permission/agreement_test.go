@@ -26,7 +26,7 @@ func consents(name string, number uint64, list *arbiter.Members) step {
 }
 
 func TestWhichProposalsAMemberAccepts(t *testing.T) {
-	const invalid = "not a valid next list"
+	const invalid = "the proposed list of members is invalid"
 	question := func(r *rig) string {
 		r.run(tick)
 		if lastAnswer(r).Yes {
@@ -41,11 +41,11 @@ func TestWhichProposalsAMemberAccepts(t *testing.T) {
 		{"a question for its list", quorumPair, do(up, diskStalls, asked(request{Kind: arbiter.RequestMembers})), "yes"},
 		{"the next list", quorumPair, do(up, proposed(1, nextList("n1 n2"))), "yes"},
 		{"no answer before it is stored", quorumPair, do(up, diskStalls, proposed(1, nil)), ""},
-		{"from another epoch", quorumPair, do(up, outdated), "have changed since"},
+		{"from another epoch", quorumPair, do(up, outdated), "an outdated list of members"},
 		{"it is storing a newer list", quorumPair, do(up, diskStalls, agrees("n1 n2", ""), proposed(1, nil)), "about to use"},
-		{"its list does not count yet", quorumPair.after("n1"), do(joins, proposed(1, nil)), "just now"},
+		{"its list does not count yet", quorumPair.after("n1"), do(joins, proposed(1, nil)), "has just changed"},
 		{"it is pledged to a higher one", quorumPair, do(up, proposed(2, nil), pass(tick), proposed(1, nil)), "in progress"},
-		{"it may hold by the bucket", bucketPair, do(alone, takeUnderWay, lands, proposed(1, nil)), "by the bucket"},
+		{"it may hold by the bucket", bucketPair, do(alone, takeUnderWay, lands, proposed(1, nil)), "the bucket's vote"},
 		{"an epoch is skipped", quorumPair, do(up, proposed(1, skips)), invalid},
 		{"no node is left", quorumPair.of("n2 w1").as("w1"), do(up, proposed(1, nextList("w1"))), invalid},
 		{"two members differ", quorumPair, do(up, proposed(1, nextList("n1 n3 w1"))), invalid},

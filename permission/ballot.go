@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/witness"
 )
 
@@ -90,7 +91,7 @@ func (b *Ballot) Answered(a arbiter.Answer) {
 		delete(r.no, a.From)
 	case r.yes[a.From]:
 	case a.Yes:
-		r.no[a.From] = "votes for this node for " + a.Bind.String() + " only"
+		r.no[a.From] = "its vote would last only " + quote.Duration(a.Bind) + ", which is shorter than requested"
 	default:
 		r.no[a.From] = a.Why
 	}

@@ -205,24 +205,24 @@ func (b *Bucket) epoch() uint64 {
 // These are the reasons, other than errors of the store, why the bucket has no vote.
 var (
 	errNoPair = bucket.Trouble{
-		Why:  "the members are not two nodes without a witness",
-		Next: "solovip member list; if that is intended, remove the bucket block and restart solovip",
+		Why:  "a bucket can only vote in a cluster of exactly two nodes and no witness",
+		Next: "solovip member list; if that list is correct, remove the bucket block and restart solovip",
 	}
 	errUnpaired = bucket.Trouble{
-		Why:  "the two nodes have not seen the same object there yet",
-		Next: "solovip status --watch; if it lasts, start both nodes with the same bucket block",
+		Why:  "the two nodes have not yet seen the same object in the bucket",
+		Next: "solovip status --watch; if the problem persists, start both nodes with the same bucket block",
 	}
 	errChanging = bucket.Trouble{
-		Why:  "a change of the members is under way",
+		Why:  "a change of the members is in progress",
 		Next: "solovip member list",
 	}
 	errSuperseded = bucket.Trouble{
-		Why:  "the object shows that the members have changed",
+		Why:  "the object in the bucket shows that the cluster's members have changed",
 		Next: "solovip member list, on the other node",
 	}
 	errShared = bucket.Trouble{
-		Why:  "a node of another cluster writes to the same object",
-		Next: "give each pair its own path in the url of its bucket block, and restart solovip",
+		Why:  "a node of a different cluster writes to the same object in the bucket",
+		Next: "give each cluster its own path in the url of its bucket block, and restart solovip",
 	}
 	errUntried = bucket.Trouble{
 		Why:  "solovip has not finished its test of the object store yet",
@@ -341,7 +341,7 @@ func (b bucketSource) Update(now time.Time) {
 		b.k.tell(false, "", "the bucket can vote", "")
 	case err != nil && !b.troubled && hadTimeToAnswer:
 		b.troubled = true
-		b.k.tell(true, "", "the bucket cannot vote: both nodes are needed", err.Error())
+		b.k.tell(true, "", "the bucket cannot vote: holding a VIP now requires the votes of both nodes", err.Error())
 	}
 }
 
@@ -439,11 +439,12 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	r := o.Record
 	// The store gives each write a version, so an object without one does not exist.
 	if o.Version == "" {
-		k.tell(true, "", "the object in the bucket was deleted: it is written again", "")
+		k.tell(true, "", "the object in the bucket was deleted; solovip will write it again", "")
 		return
 	}
 	if b.restored(r) {
-		k.tell(true, "", "the object in the bucket is older than one that this node has seen: it counts as deleted", "")
+		k.tell(true, "", "the object in the bucket is older than a version that this node has already seen, "+
+			"so it is treated as deleted", "")
 	}
 	ownWrite := r.Node == k.set.Name && r.Incarnation == k.incarnation
 	if ownWrite {

@@ -16,7 +16,7 @@ import (
 var pairedElsewhere = bucketPair.withDisk(func(kept *permission.Restored) { kept.Enrolled.Bucket = "s3://other/pair" })
 
 func TestWhyTheBucketHasNoVote(t *testing.T) {
-	const noPair = "not two nodes"
+	const noPair = "exactly two nodes and no witness"
 	refused := do(alone, storeRefuses, bids, bids, underWay(bucket.Bid, obtains), lands)
 	pairedBefore := bucketPair.withDisk(func(kept *permission.Restored) {
 		former := bucketPair.prepare(t)
@@ -33,14 +33,14 @@ func TestWhyTheBucketHasNoVote(t *testing.T) {
 		{"three nodes", bucketPair.of("n1 n2 n3"), paired, noPair},
 		{"a witness", bucketPair.of("n1 n2 w1"), do(readsFail, paired), noPair},
 		{"this node is no member", bucketPair.of("n2"), paired, noPair},
-		{"the peer sees another object", bucketPair, do(storePasses, up), "same object there"},
-		{"a next list is accepted", bucketPair, do(paired, proposed(1, nextList("n1 n2 n3"))), "under way"},
-		{"a next list is being stored", bucketPair, do(paired, diskStalls, agrees("n1 n2 n3", "")), "under way"},
+		{"the peer sees another object", bucketPair, do(storePasses, up), "same object in the bucket"},
+		{"a next list is accepted", bucketPair, do(paired, proposed(1, nextList("n1 n2 n3"))), "in progress"},
+		{"a next list is being stored", bucketPair, do(paired, diskStalls, agrees("n1 n2 n3", "")), "in progress"},
 		{"the object has a newer epoch", bucketPair, do(paired, reads(ofEpoch(4))), "have changed"},
 		{"the peer writes", bucketPair, do(paired, reads()), ""},
-		{"a stranger writes", bucketPair, do(paired, reads(byNode("n9"))), "another cluster"},
+		{"a stranger writes", bucketPair, do(paired, reads(byNode("n9"))), "a different cluster"},
 		{"a former member has written", bucketPair, do(paired, reads(byNode("n9"), ofEpoch(2))), ""},
-		{"a new cluster has no object yet", bucketPair.fresh(), do(starts, storePasses, pass(tick)), "same object there"},
+		{"a new cluster has no object yet", bucketPair.fresh(), do(starts, storePasses, pass(tick)), "same object in the bucket"},
 		{"the race is not over", pairedBefore, up, "not finished"},
 		{"nothing was read yet", pairedBefore, pairs, "not finished"},
 		{"the store has lied", bucketPair, do(readsFail, paired, storeLies), errLies.Error()},

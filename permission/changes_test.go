@@ -29,8 +29,8 @@ func TestWhatANewMemberWaitsFor(t *testing.T) {
 	follows := peerRecord(hold, 3)
 	counted := newcomer.withDisk(func(kept *permission.Restored) { kept.Enrolled.Settled = true })
 	checkText(t, func(r *rig) string { return r.Bar(r.now, false).Text }, stories[string]{
-		{"the witness", newcomer, do(etcdAway, up), "witness has to answer"},
-		{"a node of the previous list", newcomer, up, "start one of them (n2)"},
+		{"the witness", newcomer, do(etcdAway, up), "until the witness has answered"},
+		{"a node of the previous list", newcomer, up, "Start one of these nodes (n2)"},
 		{"the votes of that node", newcomer, do(up, follows, pass(wait)), "have expired"},
 		{"they have expired", newcomer, do(up, follows, pass(wait+second)), ""},
 		{"the list has counted before", counted, starts, ""},
@@ -87,7 +87,7 @@ func TestWhichChangesAreAccepted(t *testing.T) {
 	answer := func(changes ...arbiter.Change) func(*rig) string {
 		return func(r *rig) string {
 			text, err := r.Change(r.now, changes...)
-			_, waits, _ := strings.Cut(text, "it waits")
+			_, waits, _ := strings.Cut(text, "the change is waiting")
 			return cmp.Or(textOf(err), waits, accepted)
 		}
 	}
@@ -103,7 +103,7 @@ func TestWhichChangesAreAccepted(t *testing.T) {
 		{"the present list does not count yet", leasePair.after("n1"), starts, "have expired"},
 		{"the same in mode quorum", quorumPair, do(up, agrees("n1 n2", "n1 n2")), accepted},
 		{"this node is no member", leasePair.of("n2 w1"), up, "not a member"},
-		{"a first start", quorumPair.fresh(), starts, "first start"},
+		{"a first start", quorumPair.fresh(), starts, "starting for the first time"},
 		{"it is a member already", leaseOfThree, up, "member already"},
 		{"one node becomes two", quorumPair.of("n1"), up, accepted},
 		{"half of the members would be missing", quorumPair, do(up, dies("n2"), pass(2*second)), strands},
@@ -164,12 +164,15 @@ func TestWhatIsWrongWithTheList(t *testing.T) {
 		{"an edit was made among others", quorumPair, do(starts, edits("n1 n2 n3 w1"), agrees("n1 n2 n3", "")), ""},
 		{"a change waits for members", quorumPair, do(starts, edits("n1 n2")), "waits (remove w1)"},
 		{"both halves of a replacement wait", quorumPair, do(starts, func(r *rig) { r.Edited(moved) }), "waits (remove n2)"},
-		{"a change waits for the last one", leasePair.after("n1"), do(starts, commands(adding("n3"))), "waits until"},
+		{"a change waits for the last one", leasePair.after("n1"), do(starts, commands(adding("n3"))), "is waiting until"},
 		{"the peer has a newer list", quorumPair, do(up, says("n2", newerList)), ""},
-		{"the peer has missed a reset", quorumPair, do(up, says("n2", otherList)), "has been reset"},
+		{"the peer has missed a reset", quorumPair, do(up, says("n2", otherList)), "has missed a `solovip member reset`"},
 	})
 	check(t, question, stories[string]{
-		{"a new peer has another file", quorumPair.fresh(), do(up, says("n2", chain(otherList, founding))), "n2 has other members"},
+		{
+			"a new peer has another file", quorumPair.fresh(), do(up, says("n2", chain(otherList, founding))),
+			"n2 has a different list of members",
+		},
 	})
 }
 

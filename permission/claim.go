@@ -212,8 +212,8 @@ func (c *Claim) Kept(now time.Time, token arbiter.Token) (leased, promised time.
 		return leased, promised, errors.New("the VIP is held only by a forced takeover, which ends when this process exits: wait " +
 			"until the witness or the other nodes are back")
 	case c.Grant(now).By == arbiter.ByPromises && absent != "":
-		return leased, promised, fmt.Errorf("the VIP is held by the vote that %s left at its shutdown, and only this process knows "+
-			"of that vote: wait until the witness or %[1]s is back", absent)
+		return leased, promised, fmt.Errorf("this node holds the VIP only through the vote that %s left at its shutdown, and that "+
+			"vote would be lost when this process exits: wait until the witness or %[1]s is back", absent)
 	}
 	return leased, promised, nil
 }

@@ -60,9 +60,9 @@ func TestWhichRequestsAreRefused(t *testing.T) {
 		{"a known claim among too many", quorumPair.as("w1"), do(up, crowded, votedForPeer), ""},
 		{"a higher priority than its own", quorumOfFive.as("n3"), do(up, obtains, voted(request{Priority: 1})), ""},
 		{"a corrupt token", quorumPair, do(up, voted(request{Token: 1 << 50})), "implausibly high"},
-		{"an older epoch", quorumPair, do(up, voted(request{Epoch: 2})), "have changed"},
-		{"a newer epoch", quorumPair, do(up, voted(request{Epoch: 4})), "epoch 4"},
-		{"another list", quorumPair, do(up, voted(request{Members: "another digest"})), "another list"},
+		{"an older epoch", quorumPair, do(up, voted(request{Epoch: 2})), "an outdated list of members"},
+		{"a newer epoch", quorumPair, do(up, voted(request{Epoch: 4})), "version 4"},
+		{"another list", quorumPair, do(up, voted(request{Members: "another digest"})), "a different list"},
 	})
 }
 

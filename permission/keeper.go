@@ -419,9 +419,9 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 		return why
 	}
 	if name := k.owing(); name != "" {
-		return arbiter.Because(arbiter.ReasonManual, "this node shut down while the witness was unreachable, and "+name+" may still "+
-			"hold the VIP by the vote that this node left. So this node waits until that node is reachable. If that node is off, "+
-			"run `solovip trust-witness`, or `solovip take` while the witness is unreachable")
+		return arbiter.Because(arbiter.ReasonManual, "this node is waiting until "+name+" is reachable. That node may still hold the "+
+			"VIP, because this node left it a vote when shutting down during a witness outage. If that node is off, "+
+			"run `solovip trust-witness` (or `solovip take`, if the witness is unreachable)")
 	}
 	if now.Before(k.quietUntil) && !held {
 		return arbiter.Because(arbiter.ReasonWaiting,
@@ -437,8 +437,8 @@ func (k *Keeper) Bar(now time.Time, held bool) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonManual, why)
 	}
 	if p := k.promises; !held && p != nil && !p.lost.IsZero() && !p.found && now.Before(p.freeAt()) {
-		return arbiter.Because(arbiter.ReasonWaiting, "this node has a new disk and has not reached all nodes yet, "+
-			"and has to wait another "+quote.Duration(secondsUntil(now, p.freeAt()))+" until its earlier votes have expired")
+		return arbiter.Because(arbiter.ReasonWaiting, "this node has no record of its earlier votes and has not reached all nodes yet, "+
+			"so it has to wait another "+quote.Duration(secondsUntil(now, p.freeAt()))+" until any such votes have expired")
 	}
 	return arbiter.Reason{}
 }

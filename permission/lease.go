@@ -73,7 +73,7 @@ func (l *leases) Could(now time.Time, o grant.Outlook) grant.Chance {
 	case l.silent(now), slices.Contains(o.Lost, theWitness), etcdLosesQuorum:
 		return grant.Chance{Text: "the witness is unreachable"}
 	case aboutPeer && now.Sub(beat) > l.LongestWait():
-		return grant.Chance{Text: o.Node + " does not reach the witness"}
+		return grant.Chance{Text: o.Node + " cannot reach the witness"}
 	case hasToTake && l.elsewhere() != "":
 		return grant.Chance{Text: l.elsewhere() + " uses a different witness"}
 	}
@@ -281,13 +281,13 @@ func (l *lease) Evidence(now time.Time, _ arbiter.By) []fencing.Evidence {
 	r := l.Record(now).Lease
 	switch r.State {
 	case arbiter.LeaseMine:
-		says = fmt.Sprintf("this node holds the VIP, token %d", r.Token)
+		says = fmt.Sprintf("this node holds the VIP with fencing token %d", r.Token)
 	case arbiter.LeaseFree:
-		says = "nobody holds it"
+		says = "no node holds the VIP"
 	case arbiter.LeaseWaiting:
 		says = "the VIP may be held by a node that is not known yet"
 		if r.Holder != "" {
-			says = fmt.Sprintf("%s holds the VIP, token %d", r.Holder, r.Token)
+			says = fmt.Sprintf("%s holds the VIP with fencing token %d", r.Holder, r.Token)
 		}
 	case arbiter.LeaseSilent:
 	}

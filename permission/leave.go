@@ -274,11 +274,12 @@ func (k *Keeper) checkDisk(o witness.Observation) {
 		}
 	}
 	k.storeLastingVote(k.debts.Owed())
-	text := "the state directory of this node is new, but the witness knows the node"
+	text := "the state directory of this node is new, but the witness has records from an earlier run of this node"
 	if loss == stopvote.Restored {
 		text = "the state directory of this node was restored from an older copy: the witness has newer records of the node"
 	}
-	k.tell(true, "", text, "another node may still rely on a vote of this node: it takes no VIP until it has reached each of them")
+	k.tell(true, "", text, "another node may still rely on an earlier vote of this node, "+
+		"so this node takes no VIP until it has reached all other nodes")
 }
 
 func later(a, b time.Time) time.Time {

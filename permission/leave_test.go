@@ -39,7 +39,7 @@ func TestNewDiskOfAKnownNode(t *testing.T) {
 		}
 		s.play(k, tableNow, 5*time.Second)
 		if why := k.Bars(tableNow.Add(5*time.Second), false); strings.Contains(why,
-			"n2 may still hold the VIP by the vote that this node left") != known {
+			"waiting until n2 is reachable. That node may still hold the VIP") != known {
 			t.Errorf("the witness knows it: %t; it is barred by %q", known, why)
 		}
 	}
@@ -69,7 +69,7 @@ func TestOldDiskOfAKnownNode(t *testing.T) {
 			}
 			s.play(k, tableNow, 5*time.Second)
 			if why := k.Bars(tableNow.Add(5*time.Second), false); strings.Contains(why,
-				"n2 may still hold the VIP by the vote that this node left") != c.old {
+				"waiting until n2 is reachable. That node may still hold the VIP") != c.old {
 				t.Errorf("it is barred by %q", why)
 			}
 		})
@@ -87,7 +87,7 @@ func TestRemovedPeerMayCountOnAPromise(t *testing.T) {
 	for _, name := range k.nodes {
 		k.clearDebt(name)
 	}
-	if why := k.Bars(tableNow, false); !strings.Contains(why, "n2 may still hold the VIP by the vote that this node left") {
+	if why := k.Bars(tableNow, false); !strings.Contains(why, "waiting until n2 is reachable. That node may still hold the VIP") {
 		t.Errorf("n2 was removed, and this node is barred by %q", why)
 	}
 	k.Trust(tableNow)

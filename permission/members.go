@@ -156,8 +156,8 @@ const otherKey = " has a different mesh key or cluster name than this node, so b
 // heard or not. Only its arrival here ends that, or an operator's word that it is off.
 func (k *Keeper) separate() string {
 	if apart := k.Apart(); len(apart) > 0 {
-		return apart[0] + otherKey + "run `solovip join` there; " +
-			"if it is off permanently: `solovip member remove " + apart[0] + "`, or `solovip take GROUP` here"
+		return apart[0] + otherKey + "run `solovip join` on that host. " +
+			"If that host is permanently off, run `solovip member remove " + apart[0] + "` or `solovip take GROUP` here"
 	}
 	return ""
 }
@@ -188,14 +188,17 @@ func (k *Keeper) Founding() bool { return k.Needed() && k.agreement.OnDisk().Fou
 // founding says what a first start waits for.
 func (k *Keeper) founding(now time.Time) string {
 	if len(k.agreement.OnDisk().Members.List) == 1 {
-		return "this is the first start of this node, and the cluster block names no other: if the others are a cluster already, run `solovip member add` there; " +
-			"if there are none, or all are off, run `solovip member reset` here"
+		return "this node is starting for the first time, and its cluster block lists no other member. To join an existing " +
+			"cluster, run `solovip member add` on one of its nodes. If there are no other members, or all of them are off, run " +
+			"`solovip member reset` here"
 	}
 	if !k.agreement.Draft().Founding {
-		return "this is the first start of this node: it waits until its disk has stored the list of members"
+		return "this node is starting for the first time, and is waiting until the list of members has been written to disk"
 	}
-	return fmt.Sprintf("this is the first start of this node: it takes no VIP until it has reached every member, and all have the same cluster block; missing: %s; "+
-		"if the others are a cluster already, run `solovip member add` there, or `solovip member replace` if they know this name by another address; if one of them is permanently gone, leave it out of the cluster block and reload",
+	return fmt.Sprintf("this node is starting for the first time, and takes no VIP until all members are reachable and have the "+
+		"same cluster block; missing: %s. To join an existing cluster, run `solovip member add` on one of its nodes ("+
+		"`solovip member replace` if it lists this name with a different address). If a member is permanently gone, "+
+		"remove it from the cluster block and reload",
 		strings.Join(k.roll.Unfounded(now), ", "))
 }
 
@@ -211,20 +214,22 @@ func (k *Keeper) membersBar(now time.Time, held bool) arbiter.Reason {
 	case k.forcing.vouches(now, held):
 	case k.lease != nil && mine.Epoch == 0 && k.Stranger(now) != "":
 		return arbiter.Because(arbiter.ReasonOther, k.Stranger(now)+otherKey+
-			"copy the key file from there, make the name the same, and restart solovip here")
+			"copy the key file from that host, use the same cluster name, and restart solovip here")
 	case k.lease != nil && mine.Epoch == 0:
-		return arbiter.Because(arbiter.ReasonOther, "the witness has never answered this node, which needs the list of members from it")
+		return arbiter.Because(arbiter.ReasonOther, "this node needs the list of members from the witness, "+
+			"but the witness has never answered")
 	case k.agreement.OnDisk().Founding:
 		return arbiter.Because(arbiter.ReasonManual, k.founding(now))
 	case !slices.Contains(mine.Former, k.set.Name) && !k.counts(now):
 		if k.lease != nil && k.Silent(now) {
-			return arbiter.Because(arbiter.ReasonOther, "this node is a new member, and the witness has to answer it before it takes anything")
+			return arbiter.Because(arbiter.ReasonOther, "this node is a new member, and cannot take a VIP until the witness has answered")
 		}
 		if k.lease == nil {
-			return arbiter.Because(arbiter.ReasonOther, "this node is a new member, and waits a few seconds until the permissions under the previous list of members have expired")
+			return arbiter.Because(arbiter.ReasonOther, "this node is a new member, and has to wait a few seconds until the "+
+				"permissions granted before it joined have expired")
 		}
 		why := k.uncounted(now)
-		why.Text = "this node is a new member: it waits " + why.Text
+		why.Text = "this node is a new member, and is waiting " + why.Text
 		return why
 	}
 	return arbiter.Reason{}
@@ -251,7 +256,7 @@ func (k *Keeper) AskedMembers(now time.Time, q arbiter.Request) {
 		k.roll.Asked(now, q)
 		return
 	}
-	why := "this node's mode has no agreed list of members"
+	why := "this node runs in a mode that does not use an agreed list of members"
 	k.emit(Reply{arbiter.Answer{ID: q.ID, From: k.set.Name, To: q.From, Claim: q.Claim, Why: why}})
 }
 
@@ -356,7 +361,8 @@ func (k *Keeper) AgreedBefore() arbiter.Members { return k.agreedBefore }
 func (k *Keeper) Reset() string {
 	if !k.Needed() {
 		k.emit(StoreMembers{})
-		return fmt.Sprintf("this node has forgotten the agreed members, and now takes them and the mode %v from its configuration file", k.set.Mode)
+		return fmt.Sprintf("this node has discarded the agreed list of members, "+
+			"and now uses the members and the mode (%v) from its configuration file", k.set.Mode)
 	}
 	for _, c := range k.claims {
 		c.tokens.Reserve(c.leap())
@@ -364,7 +370,7 @@ func (k *Keeper) Reset() string {
 	next := k.roll.Reset()
 	k.ownVote.EndBy(k.started) // the other node is off, so nothing rests on a parting vote
 	k.forcing.vouched, k.forcing.vouchedFor = true, next.Epoch
-	return "the cluster starts again with " + next.String()
+	return "the cluster has been reset, and its list of members is now " + next.String()
 }
 
 // ChangeWithin is how long a node tries to get a change agreed on that an operator has commanded. After that it gives the change up:
@@ -378,7 +384,8 @@ func (k *Keeper) Change(now time.Time, steps ...arbiter.Change) (string, error) 
 		return "", fmt.Errorf("this node cannot change the members: %s", why)
 	}
 	if k.lease != nil && mine.Epoch == 0 {
-		return "", errors.New("this node cannot change the members: the witness has never answered it: run the command on another node")
+		return "", errors.New("this node cannot change the members, because it has never had an answer from the witness: " +
+			"run the command on another node")
 	}
 	if k.agreement.OnDisk().Founding {
 		return "", errors.New("this node cannot change the members: " + k.founding(now))
@@ -401,7 +408,7 @@ func (k *Keeper) Change(now time.Time, steps ...arbiter.Change) (string, error) 
 	k.roll.Want(now.Add(ChangeWithin), steps...)
 	text := "asked for: " + to.String()
 	if k.lease != nil && !k.counts(now) {
-		text += "; it waits " + k.uncounted(now).Text
+		text += "; the change is waiting " + k.uncounted(now).Text
 	}
 	return text, nil
 }
@@ -411,11 +418,12 @@ func (k *Keeper) CanAgree(now time.Time, silent []string) error {
 	all := 1 + len(k.nodes) + len(k.witnesses)
 	switch {
 	case k.lease != nil && k.Silent(now):
-		return errors.New("the witness keeps the list of members, and does not answer: try again when it does. " +
-			"If it is permanently gone, see docs/tasks/cluster.md")
+		return errors.New("the witness stores the list of members, but is not answering: try again when it is back. If the witness " +
+			"is permanently gone, see docs/tasks/cluster.md")
 	case k.Voting() && 2*len(silent) >= all:
-		return fmt.Errorf("a majority of the %d members has to agree, and these are unreachable: %s; start them, or, if they are permanently gone, "+
-			"let the cluster block here name only the members that are left, with `mode quorum`, reload, and run `solovip member reset`", all, strings.Join(silent, ", "))
+		return fmt.Errorf("a majority of the %d members has to agree, but these are unreachable: %s. Start them. If they are "+
+			"permanently gone, list only the remaining members in this node's cluster block, set `mode quorum`, reload, "+
+			"and run `solovip member reset`", all, strings.Join(silent, ", "))
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func TestFileThatTheOthersCameToIsNoTrouble(t *testing.T) {
 	}
 	anew.Epoch, anew.List = 1005, anew.List[:2] // this node was off, and the first that it hears is a later list
 	r = NewRoll("n1", after, Enrolled{Members: anew, File: before}, func() uint64 { return 1 }, func(Action) {})
-	if why := r.Trouble(); !strings.Contains(why, "is not what the members have agreed on") {
+	if why := r.Trouble(); !strings.Contains(why, "differs from the list that the members have agreed on") {
 		t.Errorf("the file has the right mode and a member too many, and an operator is told: %q", why)
 	}
 	if next, wanted := r.agreement.PlanNext(tableNow); wanted {

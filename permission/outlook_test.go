@@ -95,7 +95,7 @@ func TestCouldThisNodeKeepHolding(t *testing.T) {
 func TestCouldThePeerTakeFromThisNode(t *testing.T) {
 	checkText(t, chance("n2", false, "n1"), stories[string]{
 		{"it renews", leasePair, do(up, peerRenews), "by its lease"},
-		{"it does not", leasePair, up, "n2 does not reach the witness"},
+		{"it does not", leasePair, up, "n2 cannot reach the witness"},
 		{"the witness is silent here", leasePair, do(up, losesEtcd), "n1 cannot reach the witness"},
 		{"a forced takeover is not for it", quorumPair, do(up, dies("w1"), forced), "vote of n1 and w1 would be missing"},
 	})

@@ -240,9 +240,9 @@ func (k *Keeper) ownVoteBar(now time.Time) arbiter.Reason {
 	// The code of the reason tells the status whether the wait is nearly over (ReasonWaiting) or may need an operator (ReasonManual).
 	if endsSoon {
 		return arbiter.Because(arbiter.ReasonWaiting,
-			"this node has just started, and waits a few seconds until "+peer+" can no longer use the vote from its last stop")
+			"this node has just started, and has to wait a few seconds until the vote that it gave "+peer+" at shutdown has expired")
 	}
-	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("this node waits for %s, "+
-		"which may still hold the VIP by the vote that this node "+
-		"left at its stop. The wait ends in %v. If %[1]s is off: `solovip take GROUP`", peer, quote.Duration(left)))
+	return arbiter.Because(arbiter.ReasonManual, fmt.Sprintf("this node is waiting for %s, which may still hold the VIP with the "+
+		"vote that this node gave it when shutting down. The wait ends in %v. If %[1]s is off, run `solovip take GROUP`",
+		peer, quote.Duration(left)))
 }

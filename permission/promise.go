@@ -45,16 +45,16 @@ func (p *Promises) Grant(now time.Time, r arbiter.Request) (why string) {
 	g, free := p.given[r.Claim], p.freeAt()
 	switch {
 	case r.Bind <= 0 || r.Bind > LongestPromise:
-		return fmt.Sprintf("asked for a vote of %v: more than 0 and at most %v is possible", r.Bind, LongestPromise)
+		return fmt.Sprintf("a vote lasting %v was requested, but the duration must be above 0 and at most %v", r.Bind, LongestPromise)
 	case now.Before(free):
-		return fmt.Sprintf("the member has just started, and a vote of its previous run may count "+
-			"for another %v", quote.Duration(free.Sub(now)))
+		return fmt.Sprintf("this member has just started, and a vote that it gave before the restart may still be valid for "+
+			"another %v", quote.Duration(free.Sub(now)))
 	case g.to != "" && g.to != r.From && now.Before(g.until):
 		return "this node has voted for " + g.to
 	case g.to == r.From && now.Before(g.until) && r.ID < g.id:
 		// This request is late: a newer one was answered already. A release that belongs to this request must
 		// not end the newer promise.
-		return "a newer request has replaced this one"
+		return "the vote request is outdated: a newer request has replaced it"
 	}
 	if why := p.elsewhere(now, r); why != "" {
 		return why

@@ -46,12 +46,14 @@ func TestPromises(t *testing.T) {
 	}{
 		{"refuses after its start, for it may have promised before", []step{
 			{
-				ms: 0, ask: ask(1, "n2"), why: "the member has just started, and a vote of its previous run may count for another 715 ms",
-				to: forgotten,
+				ms: 0, ask: ask(1, "n2"),
+				why: "this member has just started, and a vote that it gave before the restart may still be valid for another 715 ms",
+				to:  forgotten,
 			},
 			{
-				ms: 714, ask: ask(2, "n2"), why: "the member has just started, and a vote of its previous run may count for another 1 ms",
-				to: forgotten,
+				ms: 714, ask: ask(2, "n2"),
+				why: "this member has just started, and a vote that it gave before the restart may still be valid for another 1 ms",
+				to:  forgotten,
 			},
 			{ms: 715, ask: ask(3, "n2"), to: "n2"},
 		}},
@@ -81,7 +83,7 @@ func TestPromises(t *testing.T) {
 		}},
 		{"a question that comes late does not make it older", []step{
 			{ms: 1000, ask: ask(7, "n2"), to: "n2"},
-			{ms: 1100, ask: ask(5, "n2"), why: "a newer request has replaced this one", to: "n2"},
+			{ms: 1100, ask: ask(5, "n2"), why: "the vote request is outdated: a newer request has replaced it", to: "n2"},
 			{ms: 1200, ask: ask(0, "n2"), release: 6, to: "n2"},
 		}},
 		{"lasts for as long as it was asked for, whatever this member's own timing is", []step{
@@ -95,8 +97,14 @@ func TestPromises(t *testing.T) {
 			{ms: 9999, ask: ask(1, "n3"), why: "this node has voted for n2", to: "n2"},
 		}},
 		{"not for ever, and not for no time", []step{
-			{ms: 1000, ask: asks(1, "n2", 25*time.Hour), why: "asked for a vote of 25h0m0s: more than 0 and at most 24h0m0s is possible", to: ""},
-			{ms: 1000, ask: asks(1, "n2", 0), why: "asked for a vote of 0s: more than 0 and at most 24h0m0s is possible", to: ""},
+			{
+				ms: 1000, ask: asks(1, "n2", 25*time.Hour),
+				why: "a vote lasting 25h0m0s was requested, but the duration must be above 0 and at most 24h0m0s", to: "",
+			},
+			{
+				ms: 1000, ask: asks(1, "n2", 0),
+				why: "a vote lasting 0s was requested, but the duration must be above 0 and at most 24h0m0s", to: "",
+			},
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -239,7 +247,7 @@ func TestBallot(t *testing.T) {
 		{"a promise that ends too soon is none", 1, func(b *Ballot) {
 			b.Open(at(0), 7)
 			b.Answered(arbiter.Answer{ID: 7, From: "n2", Yes: true, Bind: waitFor - 1})
-		}, time.Time{}, "n2 refuses: votes for this node for 714.999999ms only; n3 has not answered"},
+		}, time.Time{}, "n2 refuses: its vote would last only 714 ms, which is shorter than requested; n3 has not answered"},
 		{"alone in the cluster nobody needs to agree", 0, func(b *Ballot) { b.Open(at(5), 7) }, at(605), "n2 has not answered; n3 has not answered"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

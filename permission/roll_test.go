@@ -55,10 +55,19 @@ func TestRollFollowsTheFile(t *testing.T) {
 			"three at once", agreed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n4", "n5", "w1"), "[]", "",
 			"the cluster block changes more than one member",
 		},
-		{"the others have changed it", changed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n2", "w1"), "[]", "", "is not what the members have agreed on"},
+		{
+			"the others have changed it", changed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n2", "w1"), "[]", "",
+			"differs from the list that the members have agreed on",
+		},
 		{"and this file follows", changed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n2", "n3", "w1"), "[]", "", ""},
-		{"removed, with the old disk and file", cluster(quorum, "n2", "w1"), cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n2", "w1"), "[]", "run `solovip member add n1 10.0.0.49`", "is not what"},
-		{"another mode", agreed, cluster(quorum, "n1", "n2", "w1"), cluster(arbiter.ModeLease, "n1", "n2", "w1"), "[]", "`solovip member reset`", "it sets the mode lease"},
+		{
+			"removed, with the old disk and file", cluster(quorum, "n2", "w1"), cluster(quorum, "n1", "n2", "w1"),
+			cluster(quorum, "n1", "n2", "w1"), "[]", "run `solovip member add n1 10.0.0.49`", "differs from the list",
+		},
+		{
+			"another mode", agreed, cluster(quorum, "n1", "n2", "w1"), cluster(arbiter.ModeLease, "n1", "n2", "w1"), "[]",
+			"`solovip member reset`", "the block sets mode lease",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := NewRoll("n1", c.now, Enrolled{Members: c.members, File: c.file, Settled: true}, func() uint64 { return 1 }, func(Action) {})

@@ -32,18 +32,19 @@ func (r *Roll) exclusionReason() arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonOther, r.missedResetText())
 	case membership.Renamed:
 		name := mine.At(address)
-		text := fmt.Sprintf("the members know this node by another name (%s), which it gets by `solovip join`; "+
-			"to keep its own, run `solovip member replace %[1]s %s %v` on another node", name, r.name, address)
+		text := fmt.Sprintf("the cluster knows this node under a different name (%s). To use that name, run `solovip join`. To "+
+			"keep the current name, run `solovip member replace %[1]s %s %v` on another node", name, r.name, address)
 		return arbiter.Reason{Code: arbiter.ReasonRenamed, Subject: name, Text: text}
 	case membership.NotANode:
-		text := fmt.Sprintf("this node is not a member of the cluster (%v); run `solovip member add %s %v` on a node that is, "+
-			"or stop solovip here; if all of them are off permanently, run `solovip member reset` here", mine, r.name, address)
+		text := fmt.Sprintf("this node is not a member of the cluster (%v). Run `solovip member add %s %v` on one of the cluster's "+
+			"nodes, or stop solovip here. If all those nodes are permanently off, run `solovip member reset` here", mine, r.name, address)
 		return arbiter.Reason{Code: arbiter.ReasonNotMember, Subject: address.String(), Text: text}
 	case membership.WrongAddress:
 		listed, _ := mine.Member(r.name)
-		text := fmt.Sprintf("the members know this node by another address (%v); if it has that one now, write it into the cluster "+
-			"block here and restart solovip; else run `solovip member replace %s %s %v` on another node; if that one says the same, "+
-			"or is unreachable, stop solovip on all others and run `solovip member reset` here", listed.Address, r.name, r.name, address)
+		text := fmt.Sprintf("the cluster knows this node under a different address (%v). If that address is correct, put it into "+
+			"the cluster block here and restart solovip. Otherwise, run `solovip member replace %s %s %v` on another node. If that "+
+			"node reports the same problem or is unreachable, stop solovip on all other members and run `solovip member reset` here",
+			listed.Address, r.name, r.name, address)
 		return arbiter.Because(arbiter.ReasonManual, text)
 	case membership.FilesDiffer:
 		return arbiter.Because(arbiter.ReasonOther, fmt.Sprintf(
@@ -56,9 +57,9 @@ func (r *Roll) exclusionReason() arbiter.Reason {
 // missedResetText explains two different agreed lists with the same epoch, which only `solovip member reset` can cause.
 func (r *Roll) missedResetText() string {
 	mine, _ := r.Members()
-	return fmt.Sprintf("%s has a different list of members than this node, and the epoch is the same (%v): "+
-		"the cluster has been reset since. "+
-		"On the node that missed it stop solovip, move node.json in its state directory away, and start it",
+	return fmt.Sprintf("%s has a different list of members than this node (%v), with the same version number, so one of the two "+
+		"has missed a `solovip member reset`. On the node that missed the reset, stop solovip, move node.json out of the state "+
+		"directory, and start solovip again",
 		r.agreement.Conflicting(), mine)
 }
 
@@ -72,24 +73,25 @@ func (r *Roll) refusalText(now time.Time, refusal membership.Refusal, q arbiter.
 	switch refusal {
 	case membership.NotRefused:
 	case membership.OtherMode:
-		return "this member's file sets the mode " + r.mode.String() + ", but the members have agreed on " + mine.Mode.String()
+		return "this member's configuration sets mode " + r.mode.String() + ", but the members have agreed on " + mine.Mode.String()
 	case membership.OlderList:
-		return fmt.Sprintf("the members have changed since: %v", mine)
+		return fmt.Sprintf("the request is based on an outdated list of members; the current list is %v", mine)
 	case membership.NewerList:
-		return fmt.Sprintf("this member does not know the members of epoch %d yet", q.Epoch)
+		return fmt.Sprintf("this member has not yet received version %d of the list of members", q.Epoch)
 	case membership.OtherList:
-		return fmt.Sprintf("this member uses another list: %v: make the cluster blocks the same", mine)
+		return fmt.Sprintf("this member uses a different list of members (%v): make the cluster blocks the same", mine)
 	case membership.Switching:
 		return "this member is about to use a newer list of members"
 	case membership.NotInForce:
 		left := r.agreement.ExpiryOfPrevious().Sub(now)
-		return fmt.Sprintf("the members have changed just now: try again in %v", quote.Duration(left))
+		return fmt.Sprintf("the list of members has just changed: try again in %v", quote.Duration(left))
 	case membership.Frozen:
-		return "a node may still hold a VIP without the other one's vote: by the bucket, or by a vote left at a clean shutdown"
+		return "one node may still hold a VIP without asking the other node, " +
+			"using the bucket's vote or a vote that was left at a clean shutdown"
 	case membership.Outbid:
 		return "another change of the members is in progress"
 	case membership.InvalidList:
-		return "not a valid next list: it must have the next epoch and differ in one member"
+		return "the proposed list of members is invalid: it must have the next version number (epoch), and differ in only one member"
 	}
 	return ""
 }
@@ -105,16 +107,16 @@ func (r *Roll) Trouble() string {
 		return "the change of members in the cluster block is not applied (" + rejectionText(a.Rejection()) + ")"
 	// The file is stale if the members have changed and nobody has edited it since.
 	case a.FileStale():
-		return fmt.Sprintf("the cluster block here is not what the members have agreed on, and is ignored (%v); "+
-			"correct it in the configuration, or run `solovip join`, and reload", mine)
+		return fmt.Sprintf("the cluster block here is ignored, because it differs from the list that the members have agreed on "+
+			"(%v); correct the block or run `solovip join`, and then reload", mine)
 	// Conflicting names a member that has a different list of the same epoch. Epoch 0 means that no list has been agreed on yet, so in that
 	// case the two files merely differ.
 	case a.Conflicting() != "" && mine.Epoch > 0:
 		return r.missedResetText()
 	case a.Conflicting() != "":
-		return a.Conflicting() + " has other members"
+		return a.Conflicting() + " has a different list of members"
 	case a.Delay().Code != membership.NoDelay:
-		return "a change of the members waits " + delayReason(a.Delay()).Text
+		return "a change of the members is waiting " + delayReason(a.Delay()).Text
 	}
 	return ""
 }
@@ -123,10 +125,11 @@ func rejectionText(r membership.Rejection) string {
 	switch r.Code {
 	case membership.Followed:
 	case membership.ChangesMode:
-		return fmt.Sprintf("it sets the mode %v, but the members have agreed on %v: %s, "+
-			"or stop all other members and then run `solovip member reset` here", r.FileMode, r.Agreed, ModeBack(r.Agreed, r.FileMode))
+		return fmt.Sprintf("the block sets mode %v, but the members have agreed on %v: %s, or stop all other members and then run "+
+			"`solovip member reset` here", r.FileMode, r.Agreed, ModeBack(r.Agreed, r.FileMode))
 	case membership.ChangesSeveral:
-		return "the cluster block changes more than one member: change one, reload, and continue when `solovip member list` shows it"
+		return "the cluster block changes more than one member at once: change one member, reload, and wait until " +
+			"`solovip member list` shows the change before you make the next one"
 	case membership.Impossible:
 		return fmt.Sprintf("%v: %v", r.Change, r.Err)
 	}
@@ -140,10 +143,11 @@ func delayReason(d membership.Delay) arbiter.Reason {
 	case membership.NoMajority:
 		return arbiter.Because(arbiter.ReasonManual, "("+d.Change.String()+"): "+noMajorityText(d.List, d.Missing))
 	case membership.AwaitsExpiry:
-		return arbiter.Because(arbiter.ReasonOther, "until the permissions under the previous list of members have expired")
+		return arbiter.Because(arbiter.ReasonOther, "until the permissions granted under the previous list of members have expired")
 	case membership.AwaitsFormerNode:
-		text := fmt.Sprintf("until a node of the previous list uses the present one (%v), and none does; start one of them (%s) with "+
-			"the address that it has there; if that cannot be, stop solovip on all others and run `solovip member reset` here",
+		text := fmt.Sprintf("until a node from the previous list of members uses the current list (%v). Start one of these nodes "+
+			"(%s) with the address that the list gives for it. If that is not possible, stop solovip on all other members and run "+
+			"`solovip member reset` here",
 			d.List, strings.Join(d.List.Former, ", "))
 		return arbiter.Because(arbiter.ReasonManual, text)
 	}
@@ -158,16 +162,17 @@ func noMajorityText(list arbiter.Members, missing []membership.MissingVoter) str
 			names[i] += " (reachable only through " + m.Relay + ")"
 		}
 	}
-	return fmt.Sprintf("no node could hold a VIP after that: of %d members these would be unreachable, have just started, "+
-		"or cannot store their state: %s; start the missing ones first, or replace a member that is permanently gone by the new one: "+
-		"`solovip member replace`", len(list.List), strings.Join(names, ", "))
+	return fmt.Sprintf("after this change no node could hold a VIP, because too few of the %d members could vote. These members "+
+		"are unreachable, have just started, or cannot store their state: %s. Start the missing members first. If one is "+
+		"permanently gone, use `solovip member replace` to put the new member in its place", len(list.List), strings.Join(names, ", "))
 }
 
 // modesDiffer explains why a node holds nothing while its configuration sets a different mode than the agreed one. The other nodes may hold
 // by the agreed mode, and permissions of different modes do not exclude each other.
 func modesDiffer(agreed arbiter.Members, file arbiter.Mode) string {
-	return fmt.Sprintf("the members have agreed on mode %v (epoch %d), but this node's file sets %v: %s and restart solovip, "+
-		"or stop all other members and then run `solovip member reset` here", agreed.Mode, agreed.Epoch, file, ModeBack(agreed.Mode, file))
+	return fmt.Sprintf("the members have agreed on mode %v (member list version %d), but this node's configuration sets %v: %s and "+
+		"restart solovip, or stop all other members and then run `solovip member reset` here",
+		agreed.Mode, agreed.Epoch, file, ModeBack(agreed.Mode, file))
 }
 
 // ModeBack returns the edit that brings a configuration with the mode file back to the mode that the members have agreed on.
@@ -178,7 +183,7 @@ func ModeBack(agreed, file arbiter.Mode) string {
 	case file == arbiter.ModeVRRP:
 		return "put the cluster block back"
 	case file == arbiter.ModeVeto && agreed == arbiter.ModeQuorum:
-		return "write `mode quorum` into the cluster block"
+		return "add `mode quorum` to the cluster block"
 	case agreed == arbiter.ModeLease:
 		return "put the witness block back"
 	}

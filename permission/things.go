@@ -91,7 +91,8 @@ func (c *Claim) heldOrAsked() bool {
 // of it is in another claim that is held. Empty: there is no such reason.
 func (c *Claim) Unavailable(now time.Time, r arbiter.Request) string {
 	if in := c.hasElsewhere(r); in != "" {
-		return "this node holds one of these addresses or services in " + in + ": use the same instances and groups on all nodes"
+		return "this node already holds one of the same addresses or services, as part of " + in +
+			": configure the same instances and sync groups on all nodes"
 	}
 	if c.k.promises == nil {
 		return ""
@@ -105,8 +106,8 @@ func (p *Promises) elsewhere(now time.Time, r arbiter.Request) string {
 	if node == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s has this member's vote for one of these addresses or services in %s: use the same instances and groups "+
-		"on all nodes", node, claim)
+	return fmt.Sprintf("this member has already voted for %s to hold one of the same addresses or services, as part of %s: "+
+		"configure the same instances and sync groups on all nodes", node, claim)
 }
 
 // taken returns the node to which something that r asks for is promised in a claim of another name, and that

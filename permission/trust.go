@@ -101,7 +101,7 @@ func (l *leases) tell(now time.Time) {
 		k.tell(false, "", "the witness answers", l.Timing().String()+" renew/hold/wait")
 		return
 	}
-	why := "a holder keeps its VIPs by the votes of all other nodes, and there is no failover"
+	why := "until the witness is back there is no failover, and a holder keeps its VIPs only while all other nodes vote for it"
 	if err != nil {
 		why += ": " + err.Error()
 	}
@@ -119,7 +119,8 @@ func (l *leases) Update(now time.Time) {
 	case trust.ListUnmoved:
 		k.agreement.SetUnmoved(k.nodes)
 	case trust.Switch:
-		k.tell(true, "", "accepted a different etcd cluster as the witness", fmt.Sprintf("%x; every node sees it", candidate))
+		k.tell(true, "", "accepted a different etcd cluster as the witness",
+			fmt.Sprintf("all nodes now use the etcd cluster with ID %x", candidate))
 		l.Trust(now)
 	}
 	switched := l.noted.NoteTrusted(l.Trusted())
@@ -199,7 +200,7 @@ const NotByWitness = "not taken by the witness"
 // warnElsewhere tells the operator once that this node keeps the claim from being taken by a lease; empty: none does.
 func (l *lease) warnElsewhere(node string) {
 	if node != "" && node != l.told {
-		why := node + " uses another etcd cluster: if that host is powered off, run `solovip trust-witness`"
+		why := node + " uses a different etcd cluster as its witness: if that node is powered off, run `solovip trust-witness`"
 		l.c.k.tell(false, l.c.name, NotByWitness, why)
 	}
 	l.told = node
@@ -221,8 +222,8 @@ func (k *Keeper) Trust(now time.Time) string {
 	}
 	switch {
 	case k.lease != nil && k.lease.Stranger() != 0:
-		text = fmt.Sprintf("the witness is etcd cluster %x from now on; VIPs without a holder can be taken after %v", k.lease.Stranger(),
-			quote.Duration(k.set.Timing.Wait))
+		text = fmt.Sprintf("this node now trusts etcd cluster %x as the witness; VIPs without a holder can be taken after %v",
+			k.lease.Stranger(), quote.Duration(k.set.Timing.Wait))
 		k.lease.Trust(now)
 	case owing != "":
 		text = owing + " is assumed to be off: this node does not wait for it any more"
@@ -230,7 +231,8 @@ func (k *Keeper) Trust(now time.Time) string {
 		text = "nothing to do: this node already trusts the witness"
 	}
 	if who := k.Elsewhere(); who != "" {
-		text += fmt.Sprintf("; %s was reachable just now, and uses another one: if it has just been switched off, %s in a few seconds", who, SayAgain)
+		text += fmt.Sprintf("; %s uses a different witness, and was reachable a moment ago: if you have just switched it off, %s "+
+			"in a few seconds by repeating the command", who, SayAgain)
 	}
 	k.waiveDebts("")
 	k.tell(true, "", "an operator confirms that unreachable nodes are off", text)

@@ -29,7 +29,7 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 	case arbiter.RequestPromise:
 		c := k.claims[r.Claim]
 		if c == nil && len(k.claims) >= tokens.MaxNames {
-			a.Why = "too many resource groups: the fencing token of this one could not be stored"
+			a.Why = "the voter has too many resource groups, and cannot store a fencing token for another one"
 			break
 		}
 		if c == nil {
@@ -48,7 +48,7 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 	case arbiter.RequestHolds, arbiter.RequestHandover:
 		a.Token, a.Why = k.tokens.Of(r.Claim).Known(), "a witness holds no VIP"
 	default:
-		a.Why = "this version of solovip does not know the request"
+		a.Why = "this version of solovip does not support this type of request"
 	}
 	k.emit(Reply{a})
 }
@@ -133,13 +133,13 @@ func (c *Claim) promise(now time.Time, r arbiter.Request, priority uint8) (why s
 	case c.Doubtful():
 		return "this node is taking the VIP"
 	case r.From == c.release.from && r.ID < c.release.id && now.Sub(c.release.at) < overtakesFor:
-		return "the asking node has released the VIP since it sent this request" // the promise would bind this member for nothing
+		return "the requesting node has released the VIP since it sent this request" // the promise would bind this member for nothing
 	case r.Token != r.Token.Bounded(c.Highest()):
 		return "the fencing token is implausibly high"
 	case k.Voting() && c.tokens.Superseded(r.Token): // the asker's host may have been paused
-		return fmt.Sprintf("the VIP has since been held with the higher fencing token %d", c.tokens.Held())
+		return fmt.Sprintf("the request is outdated: the VIP has since been held with a higher fencing token (%d)", c.tokens.Held())
 	case c.votes.ballot.Running() && !ComesFirst(r, priority, k.set.Name) && k.promises.To(now, c.name).Node != r.From:
-		return "this node is asking for the VIP too, and outranks the other one"
+		return "this node is also asking for the VIP, and outranks the requesting node"
 	}
 	if why := c.Unavailable(now, r); why != "" {
 		return why

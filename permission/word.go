@@ -134,10 +134,12 @@ func (w *word) Renew(now time.Time, h grant.Holding) grant.Holding {
 		k.tell(false, w.c.name, "permission is back: the forced takeover has ended", g.By.String())
 	case w.refuted(now):
 		w.until = time.Time{}
-		k.tell(true, w.c.name, "the forced takeover has ended: a node that was confirmed off renews its lease at the witness", k.lease.Standing(now, w.c.name).Holder)
+		k.tell(true, w.c.name, "the forced takeover has ended: a node that was confirmed to be off is still renewing its lease at "+
+			"the witness", k.lease.Standing(now, w.c.name).Holder)
 	case w.overruled(now):
 		w.until = time.Time{}
-		k.tell(true, w.c.name, "the forced takeover has ended: members that were confirmed off are back, and give no permission", w.c.votes.ballot.Missing())
+		k.tell(true, w.c.name, "the forced takeover has ended: members that were confirmed to be off are back, "+
+			"and do not vote for this node", w.c.votes.ballot.Missing())
 	case w.until.Sub(now) < t.Hold-t.Renew:
 		w.until = now.Add(t.Hold)
 	}

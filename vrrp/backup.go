@@ -60,7 +60,7 @@ func (m *Machine) follow(now time.Time, p Packet) {
 	m.downFrom, m.masterLeft = now, false
 	m.overdueAt = now.Add(overdueAfter(p.AdvertInterval))
 	if m.Wants() {
-		m.unwant(fmt.Sprintf("master alive with priority %d", p.Priority))
+		m.unwant(fmt.Sprintf("the master is alive, with priority %d", p.Priority))
 	}
 }
 
@@ -99,7 +99,7 @@ func (m *Machine) yieldToHeard(now time.Time) {
 	}
 	m.masterInterval = h.interval
 	m.downFrom, m.masterLeft = h.at, false
-	m.unwant(fmt.Sprintf("our priority fell to %d", m.priority))
+	m.unwant(fmt.Sprintf("this node's priority fell to %d", m.priority))
 }
 
 // wish emits Want, with the reason that applies now.

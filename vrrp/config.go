@@ -121,23 +121,24 @@ func (c Config) check() error {
 	}
 	errs := []error{errWire, p.encodable(source, group)}
 	if c.VRID == 0 {
-		errs = append(errs, errors.New("VRID 0, want 1 to 255"))
+		errs = append(errs, errors.New("the VRID is 0, but must be between 1 and 255"))
 	}
 	if c.Priority == 0 {
-		errs = append(errs, errors.New("priority 0, want 1 to 255"))
+		errs = append(errs, errors.New("the priority is 0, but must be between 1 and 255"))
 	}
 	if c.Version == V2 && len(c.AuthPass) > authLen {
-		errs = append(errs, fmt.Errorf("password of %d bytes, want at most %d", len(c.AuthPass), authLen))
+		errs = append(errs, fmt.Errorf("the password is %d bytes long, but the limit is %d", len(c.AuthPass), authLen))
 	}
 	if group.Is6() && c.Version == V2 && (c.AuthPass != "" || c.AuthAH) {
-		errs = append(errs, errors.New("authentication over IPv6"))
+		errs = append(errs, errors.New("authentication is not supported over IPv6"))
 	}
 	if c.DownAdverts < 0 || c.DownAdverts > maxDownAdverts {
-		errs = append(errs, fmt.Errorf("%d missed adverts before a failover, want 1 to %d", c.DownAdverts, maxDownAdverts))
+		errs = append(errs, fmt.Errorf("the number of missed adverts before a failover is %d, but must be between 1 and %d",
+			c.DownAdverts, maxDownAdverts))
 	}
 	g := c.GARP
 	if min(c.PreemptDelay, g.Delay, g.LowerPrioDelay, g.Refresh, g.Elsewhere) < 0 || min(g.Repeat, g.LowerPrioRepeat, g.RefreshRepeat) < 0 {
-		errs = append(errs, errors.New("negative delay, period or count"))
+		errs = append(errs, errors.New("preempt_delay and the delays, intervals and counts for gratuitous ARP must not be negative"))
 	}
 	return errors.Join(errs...)
 }

@@ -95,23 +95,25 @@ func (m *Machine) mismatch(p Packet, source netip.Addr) (Cause, string) {
 	ours := &m.cfg
 	switch {
 	case source == ours.Source:
-		return CauseOwnAddress, fmt.Sprintf("it has our own address %v: looped back, or another host uses it", source)
+		return CauseOwnAddress, fmt.Sprintf("the advert comes from this node's own address %v: either it was looped back, or "+
+			"another host uses that address", source)
 	case p.Version != ours.Version:
-		return CauseVersion, fmt.Sprintf("version %d, ours is %d", p.Version, ours.Version)
+		return CauseVersion, fmt.Sprintf("the advert has version %d, but this node uses %d", p.Version, ours.Version)
 	case p.VRID != ours.VRID:
-		return CauseVRID, fmt.Sprintf("VRID %d, ours is %d", p.VRID, ours.VRID)
+		return CauseVRID, fmt.Sprintf("the advert has VRID %d, but this node uses %d", p.VRID, ours.VRID)
 	}
 	if p.Version == V2 {
 		authType, authData := m.auth()
 		switch {
 		case p.AuthType != authType:
 			// RFC 2338 and RFC 3768 section 7.1.
-			return CauseAuthType, fmt.Sprintf("authentication type %d, ours is %d", p.AuthType, authType)
+			return CauseAuthType, fmt.Sprintf("the advert has authentication type %d, but this node uses %d", p.AuthType, authType)
 		case authType != AuthNone && p.AuthData != authData:
-			return CauseAuthPass, "the password differs from ours"
+			return CauseAuthPass, "the advert's password differs from this node's auth_pass"
 		case p.AdvertInterval != ours.AdvertInterval:
 			// RFC 3768 section 7.1; keepalived drops even a priority 0 for it (measured).
-			return CauseInterval, fmt.Sprintf("advertisement interval %v, ours is %v", p.AdvertInterval, ours.AdvertInterval)
+			return CauseInterval, fmt.Sprintf("the advert has an advertisement interval of %v, but this node uses %v",
+				p.AdvertInterval, ours.AdvertInterval)
 		}
 	}
 	if ours.AnyAddresses {
@@ -120,7 +122,7 @@ func (m *Machine) mismatch(p Packet, source netip.Addr) (Cause, string) {
 	if len(p.Addresses) == 0 && len(ours.Addresses) > 0 {
 		// RFC 9568 section 5.2.5, erratum 8299. keepalived sends such adverts if it has no addresses
 		// configured.
-		return CauseAddresses, "no virtual addresses"
+		return CauseAddresses, "the advert lists no virtual addresses"
 	}
 	if ours.SkipAddressCheck && source == m.heard.addr {
 		return 0, ""
@@ -131,7 +133,7 @@ func (m *Machine) mismatch(p Packet, source netip.Addr) (Cause, string) {
 		return 0, ""
 	}
 	if theirs := sortedAddrs(p.Addresses); !slices.Equal(theirs, m.sorted) {
-		return CauseAddresses, fmt.Sprintf("virtual addresses %v, ours are %v", theirs, m.sorted)
+		return CauseAddresses, fmt.Sprintf("the advert lists the virtual addresses %v, but this node has %v", theirs, m.sorted)
 	}
 	return 0, ""
 }

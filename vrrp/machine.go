@@ -214,7 +214,7 @@ func (m *Machine) stepFault(now time.Time, ev Event) {
 	case SetFault:
 		m.setFault(ev)
 		if !ev.Fault {
-			m.listen(now, "fault is over")
+			m.listen(now, "the fault has cleared")
 		}
 	case Stop:
 		m.becomeInit(now)

@@ -37,19 +37,22 @@ func TestNewErrors(t *testing.T) {
 		want string
 		edit func(c *Config)
 	}{
-		{"VRID 0", func(c *Config) { c.VRID = 0 }},
+		{"the VRID is 0", func(c *Config) { c.VRID = 0 }},
 		{"unknown version: 4", func(c *Config) { c.Version = 4 }},
-		{"priority 0", func(c *Config) { c.Priority = 0 }},
+		{"the priority is 0", func(c *Config) { c.Priority = 0 }},
 		{"interval: 0s", func(c *Config) { c.AdvertInterval = 0 }},
 		{"interval: 500ms", func(c *Config) { c.Version, c.AdvertInterval = V2, 500*time.Millisecond }},
 		{"number of addresses: 256", func(c *Config) { c.Addresses = make([]netip.Addr, 256) }},
-		{"not an address of the advert's family: ::1 in an advert from 10.0.0.1", func(c *Config) { c.Addresses = addrs("::1") }},
-		{"not an address of the advert's family: 10.0.0.100 in an advert from ::2", func(c *Config) { c.Source = netip.MustParseAddr("::2") }},
-		{"password of 9 bytes", func(c *Config) { c.Version, c.AuthPass = V2, "123456789" }},
-		{"authentication over IPv6", func(c *Config) {
+		{"its IP version differs from the advert's: ::1 in an advert from 10.0.0.1", func(c *Config) { c.Addresses = addrs("::1") }},
+		{
+			"its IP version differs from the advert's: 10.0.0.100 in an advert from ::2",
+			func(c *Config) { c.Source = netip.MustParseAddr("::2") },
+		},
+		{"the password is 9 bytes long", func(c *Config) { c.Version, c.AuthPass = V2, "123456789" }},
+		{"authentication is not supported over IPv6", func(c *Config) {
 			c.Version, c.AuthPass, c.Source, c.Addresses = V2, "secret", netip.MustParseAddr("fe80::2"), addrs("fe80::10")
 		}},
-		{"101 missed adverts", func(c *Config) { c.DownAdverts = 101 }},
+		{"missed adverts before a failover is 101", func(c *Config) { c.DownAdverts = 101 }},
 		{"negative", func(c *Config) { c.PreemptDelay = -1 }},
 		{"negative", func(c *Config) { c.GARP.Repeat = -1 }},
 	}

@@ -64,9 +64,9 @@ func (m *Machine) meetBetter(now time.Time, ev Received) {
 		m.emit(Challenged(ev))
 		return
 	}
-	why := fmt.Sprintf("%v has priority %d, ours is %d", ev.Source, p.Priority, m.priority)
+	why := fmt.Sprintf("%v has priority %d, and this node has %d", ev.Source, p.Priority, m.priority)
 	if p.Priority == m.priority {
-		why = fmt.Sprintf("%v has the same priority %d and the higher address", ev.Source, p.Priority)
+		why = fmt.Sprintf("%v has the same priority (%d) and a higher IP address", ev.Source, p.Priority)
 	}
 	if m.cfg.HigherAnswer {
 		m.advertise(now)

@@ -50,15 +50,15 @@ const (
 
 // The reasons why Parse rejects a packet. They are wrapped with details.
 var (
-	ErrShort    = errors.New("vrrp: shorter than its fixed fields")
+	ErrShort    = errors.New("vrrp: the packet is shorter than a VRRP header")
 	ErrVersion  = errors.New("vrrp: unknown version")
 	ErrType     = errors.New("vrrp: not an advertisement")
 	ErrCount    = errors.New("vrrp: bad number of addresses")
-	ErrLength   = errors.New("vrrp: length does not fit the number of addresses")
+	ErrLength   = errors.New("vrrp: the packet's length does not match its number of addresses")
 	ErrChecksum = errors.New("vrrp: wrong checksum")
 	ErrAuth     = errors.New("vrrp: unknown authentication type")
 	ErrInterval = errors.New("vrrp: bad advertisement interval")
-	ErrAddress  = errors.New("vrrp: not an address of the advert's family")
+	ErrAddress  = errors.New("vrrp: an address is invalid, or its IP version differs from the advert's")
 )
 
 const (
@@ -151,7 +151,7 @@ func (p Packet) Append(b []byte, src, dst netip.Addr) ([]byte, error) {
 // encodable checks whether p can be encoded, except for the interval, which wireInterval checks.
 func (p Packet) encodable(src, dst netip.Addr) error {
 	if n := len(p.Addresses); n > MaxAddresses {
-		return fmt.Errorf("%w: %d, want %d at most", ErrCount, n, MaxAddresses)
+		return fmt.Errorf("%w: %d (the limit is %d)", ErrCount, n, MaxAddresses)
 	}
 	strange := func(a netip.Addr) bool { return !a.IsValid() || a.Is4In6() || a.Is4() != src.Is4() }
 	at := slices.IndexFunc(p.Addresses, strange)
@@ -178,7 +178,7 @@ func (p Packet) wireInterval() (uint16, error) {
 		return 0, fmt.Errorf("%w: %d", ErrVersion, p.Version)
 	}
 	if p.AdvertInterval < unit || p.AdvertInterval > most || p.AdvertInterval%unit != 0 {
-		return 0, fmt.Errorf("%w: %v, want %v to %v in steps of %v", ErrInterval, p.AdvertInterval, unit, most, unit)
+		return 0, fmt.Errorf("%w: %v (must be between %v and %v, in steps of %v)", ErrInterval, p.AdvertInterval, unit, most, unit)
 	}
 	return uint16(p.AdvertInterval / unit), nil
 }
@@ -219,7 +219,7 @@ func parse(b, summed []byte, src, dst netip.Addr) (Packet, error) {
 	}
 	count, addrLen := int(b[3]), src.BitLen()/8
 	if want := messageLen(b, src); len(b) != want {
-		return Packet{}, fmt.Errorf("%w: %d bytes, want %d for %d", ErrLength, len(b), want, count)
+		return Packet{}, fmt.Errorf("%w: got %d bytes, expected %d for an address count of %d", ErrLength, len(b), want, count)
 	}
 	if err := verify(&p, summed, src, dst); err != nil {
 		return Packet{}, err

@@ -34,23 +34,23 @@ const (
 func (t Trouble) Why() string {
 	switch t.Flaw {
 	case FlawUnsigned:
-		return "they are not signed, and auth_hmac has mode enforce"
+		return "the adverts are not signed, and auth_hmac is in mode enforce"
 	case FlawSigned:
-		return "they are signed, and this node has no auth_hmac"
+		return "the adverts are signed, but this node has no auth_hmac"
 	case FlawAlgorithm:
-		return "they are signed in an unknown way"
+		return "the adverts are signed with an unknown algorithm"
 	case FlawStranger:
-		return "they are signed, and their source is no unicast_peer"
+		return "the adverts are signed, but their source is not a unicast_peer"
 	case FlawUnknownKey:
-		return fmt.Sprintf("they are signed with key %d, which this node lacks", t.Key)
+		return fmt.Sprintf("the adverts are signed with key %d, which is not configured on this node", t.Key)
 	case FlawWrongKey:
-		return fmt.Sprintf("their key %d differs from this node's", t.Key)
+		return fmt.Sprintf("the sender's key %d differs from this node's key with that number", t.Key)
 	case FlawRepeated:
-		return "they are replayed, or the sender's clock was set back"
+		return "the adverts are being replayed, or the sender's clock was set back"
 	case FlawAhead:
 		return "the sender's clock is ahead by more than time_window"
 	case FlawBehind:
-		return "the sender's clock is behind by more than time_window, or they are replayed"
+		return "the sender's clock is behind by more than time_window, or the adverts are being replayed"
 	case FlawGains:
 		return "the sender's clock is ahead by more than half of time_window"
 	case FlawLoses:

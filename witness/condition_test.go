@@ -20,8 +20,8 @@ func TestConditionNamesWhatIsWrong(t *testing.T) {
 		{"not yet there", func(b *bench) {
 			b.leases["n1"] = witness.NewLease(witness.Config{Node: "n1", Incarnation: 2, Timing: b.timing})
 			b.lose("n1", b.send("n1"))
-		}, "it has never answered this node: no reply"},
-		{"silent", func(b *bench) { b.lose("n1", b.send("n1")) }, "it has not answered for 150 ms: no reply"},
+		}, "the witness has never answered this node: no reply"},
+		{"silent", func(b *bench) { b.lose("n1", b.send("n1")) }, "the witness has not answered for 150 ms: no reply"},
 		{"read-only", func(b *bench) {
 			b.leases["n1"].Done(b.now, b.send("n1").ID, witness.Outcome{}, errors.New("permission denied"), true)
 		}, "the witness has accepted no renewal for 150 ms: permission denied"},
@@ -29,14 +29,14 @@ func TestConditionNamesWhatIsWrong(t *testing.T) {
 			op := b.send("n1")
 			b.now = b.now.Add(b.timing.Renew / 2)
 			b.reply("n1", op)
-		}, "it is slow: the last answer took 75 ms of the 150 ms"},
+		}, "the witness is slow: its last answer took 75 ms, and a lease renewal may take at most 150 ms"},
 		{"late", func(b *bench) {
 			op := b.send("n1")
 			b.reply("n1", op)
 			b.leases["n1"].Done(b.now, op.ID, witness.Outcome{}, errors.New("no reply"), false)
-		}, "answers came late or twice"},
-		{"emptied", func(b *bench) { b.replaceStore(newStore(7)); b.round("n1") }, "it was emptied or restored to an older state"},
-		{"another cluster", func(b *bench) { b.replaceStore(nil); b.round("n1") }, "another etcd cluster"},
+		}, "answers from the witness arrived late or twice"},
+		{"emptied", func(b *bench) { b.replaceStore(newStore(7)); b.round("n1") }, "the witness was emptied or restored to an older state"},
+		{"another cluster", func(b *bench) { b.replaceStore(nil); b.round("n1") }, "a different etcd cluster"},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			b := newBench(t, "n1")

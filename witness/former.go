@@ -8,7 +8,7 @@ type FormerHolderError struct{ Node string }
 
 // Error names the node and the remedy.
 func (e *FormerHolderError) Error() string {
-	return e.Node + " runs a release of format 1, and holds by its records: upgrade solovip there"
+	return e.Node + " runs an old release of solovip, and still holds a lease in the old record format 1: upgrade solovip on that node"
 }
 
 // recognise goes on trusting a store whose records were moved. Nothing was read from it under its former ID, so all waits are still to come.

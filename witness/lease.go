@@ -217,7 +217,7 @@ func (l *Lease) Retime(now time.Time, t Timing) {
 	}
 }
 
-var errRetimed = errors.New("a reload has made the timing faster while a request was under way")
+var errRetimed = errors.New("a reload switched to a faster timing while a request to the witness was in progress")
 
 // retime changes the present timing.
 func (l *Lease) retime(now time.Time, t Timing) {
@@ -514,7 +514,8 @@ func (l *Lease) Done(now time.Time, id uint64, out Outcome, err error, refused b
 		l.pace.took(now, now.Sub(f.due))
 	}
 	if out.Revision < f.revision && l.stores == f.stores {
-		l.replace(now, fmt.Sprintf("it was emptied or restored to an older state: its revision is %d and was %d", out.Revision, f.revision))
+		l.replace(now, fmt.Sprintf("the witness was emptied or restored to an older state: its revision is now %d, "+
+			"but was %d before", out.Revision, f.revision))
 	}
 	l.Observe(now, out.Observation) // while flight is set, so that the new takes do not look abandoned
 	l.flight = nil

@@ -215,7 +215,8 @@ func (l *Lease) Outlasts(d time.Duration) { l.pace.stored = d }
 // capped says that a permission is shorter than the Hold, and what to do; empty: it is not.
 func (l *Lease) capped() string {
 	if most := max(l.pace.set.Hold, l.pace.slow.known); l.cfg.Timing.Hold > most {
-		return fmt.Sprintf("; a renewal lasts only %v until all other nodes have stored the slower timing: if one of them is off, configure a slower `timing`", most)
+		return fmt.Sprintf("; until all other nodes have stored the slower timing, each renewal of the lease lasts only %v. If one "+
+			"of those nodes is off, configure a slower `timing`", most)
 	}
 	return ""
 }

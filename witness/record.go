@@ -159,7 +159,8 @@ func (o *Observation) Add(key string, value []byte, version int64) error {
 			err = m.Check()
 		}
 		if err != nil {
-			return fmt.Errorf("record %s is not a list of members: %w: delete it, and the nodes write it again", key, err)
+			return fmt.Errorf("record %s is not a valid list of members: %w: delete the record, and the nodes will write it again",
+				key, err)
 		}
 		o.Members = Versioned[arbiter.Members]{version, m}
 	case strings.HasPrefix(key, nodeKey):
@@ -168,7 +169,8 @@ func (o *Observation) Add(key string, value []byte, version int64) error {
 			return err
 		}
 		if most := maxServe.Milliseconds(); r.HoldMS < 0 || r.HoldMS > most || r.LateMS < 0 || r.LateMS > most {
-			return fmt.Errorf("record %s: hold_ms %d and late_ms %d must be between 0 and a day: delete the record once the node is stopped", key, r.HoldMS, r.LateMS)
+			return fmt.Errorf("record %s: hold_ms (%d) and late_ms (%d) must be between 0 and one day: stop that node, "+
+				"then delete the record", key, r.HoldMS, r.LateMS)
 		}
 		if o.Nodes == nil {
 			o.Nodes = map[string]Versioned[NodeRecord]{}
@@ -180,7 +182,8 @@ func (o *Observation) Add(key string, value []byte, version int64) error {
 			return err
 		}
 		if most := maxServe.Milliseconds(); r.GuardMS < 0 || r.GuardMS > most {
-			return fmt.Errorf("record %s: guard_ms %d must be between 0 and a day: delete the record once the node is stopped", key, r.GuardMS)
+			return fmt.Errorf("record %s: guard_ms (%d) must be between 0 and one day: stop the node that wrote the record, "+
+				"then delete the record", key, r.GuardMS)
 		}
 		if r.Token > maxToken {
 			return fmt.Errorf("record %s: fencing token %d is impossibly high: delete the record once all nodes are stopped", key, r.Token)
@@ -195,10 +198,12 @@ func (o *Observation) Add(key string, value []byte, version int64) error {
 
 func decode(key, name string, value []byte, into any, named func() string) error {
 	if err := json.Unmarshal(value, into); err != nil {
-		return fmt.Errorf("record %s was not written by solovip: %w: does another program write there? use another cluster name", key, err)
+		return fmt.Errorf("record %s was not written by solovip: %w: if another program uses these etcd keys, "+
+			"choose a different cluster name", key, err)
 	}
 	if named() != name {
-		return fmt.Errorf("record %s is about %q: copied by hand? delete it once all nodes are stopped", key, named())
+		return fmt.Errorf("record %s contains the name %q, which does not match its key (was it copied by hand?): stop all nodes, "+
+			"then delete the record", key, named())
 	}
 	return nil
 }

@@ -27,16 +27,25 @@ func TestAdd(t *testing.T) {
 		{"not JSON", "nodes/lb01", "lb01 was here", "record nodes/lb01 was not written by solovip", false},
 		{"empty value", "claims/web", "", "record claims/web was not written by solovip", false},
 		{"another type", "claims/web", `{"claim":"web","token":"four"}`, "record claims/web was not written by solovip", false},
-		{"another node's", "nodes/lb01", `{"node":"lb02"}`, `record nodes/lb01 is about "lb02"`, false},
-		{"another claim's", "claims/web", `{"claim":"mail"}`, `record claims/web is about "mail"`, false},
-		{"nobody's", "claims/web", `null`, `record claims/web is about ""`, false},
-		{"serves for ever", "nodes/lb01", `{"node":"lb01","hold_ms":86400001}`, "hold_ms 86400001 and late_ms 0 must be between 0 and a day", false},
-		{"late for ever", "nodes/lb01", `{"node":"lb01","hold_ms":1,"late_ms":86400001}`, "must be between 0 and a day", false},
+		{"another node's", "nodes/lb01", `{"node":"lb02"}`, `record nodes/lb01 contains the name "lb02"`, false},
+		{"another claim's", "claims/web", `{"claim":"mail"}`, `record claims/web contains the name "mail"`, false},
+		{"nobody's", "claims/web", `null`, `record claims/web contains the name ""`, false},
+		{
+			"serves for ever", "nodes/lb01", `{"node":"lb01","hold_ms":86400001}`,
+			"hold_ms (86400001) and late_ms (0) must be between 0 and one day", false,
+		},
+		{"late for ever", "nodes/lb01", `{"node":"lb01","hold_ms":1,"late_ms":86400001}`, "must be between 0 and one day", false},
 		{"serves less than nothing", "nodes/lb01", `{"node":"lb01","hold_ms":-1}`, "hold_ms -1 and late_ms 0", false},
 		{"late before time", "nodes/lb01", `{"node":"lb01","hold_ms":600,"late_ms":-100}`, "hold_ms 600 and late_ms -100", false},
 		// A little more than 2^64 ns: as a duration it would overflow to half a millisecond.
-		{"serves longer than a duration can say", "nodes/lb01", `{"node":"lb01","hold_ms":18446744073710}`, "must be between 0 and a day", false},
-		{"a sum that overflows", "nodes/lb01", `{"node":"lb01","hold_ms":9223372036854775807,"late_ms":1}`, "must be between 0 and a day", false},
+		{
+			"serves longer than a duration can say", "nodes/lb01", `{"node":"lb01","hold_ms":18446744073710}`,
+			"must be between 0 and one day", false,
+		},
+		{
+			"a sum that overflows", "nodes/lb01", `{"node":"lb01","hold_ms":9223372036854775807,"late_ms":1}`,
+			"must be between 0 and one day", false,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var o witness.Observation

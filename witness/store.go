@@ -21,7 +21,8 @@ func (l *Lease) strange(id uint64) bool {
 		return false
 	}
 	l.stranger = id
-	l.err = fmt.Errorf("this is another etcd cluster (%x) than before (%x): it is used when all nodes report that they use it, or after `solovip trust-witness`", id, l.trusted)
+	l.err = fmt.Errorf("the witness is now a different etcd cluster (ID %x, previously %x): this node will use it once all nodes "+
+		"report the same one, or after you run `solovip trust-witness`", id, l.trusted)
 	return true
 }
 
@@ -38,7 +39,7 @@ func (l *Lease) Trust(now time.Time) {
 	if l.stranger == 0 {
 		return
 	}
-	l.replace(now, fmt.Sprintf("it is another etcd cluster (%x) than before (%x)", l.stranger, l.trusted))
+	l.replace(now, fmt.Sprintf("the witness is now a different etcd cluster (ID %x, previously %x)", l.stranger, l.trusted))
 	l.trusted, l.stranger, l.err, l.rest = l.stranger, 0, nil, time.Time{}
 }
 
@@ -74,7 +75,7 @@ func (l *Lease) noteTerm(now time.Time, term uint64) {
 		return
 	}
 	if l.term != 0 && term != l.term && !l.since.IsZero() && l.since != now {
-		l.since, l.replaced, l.why = now, now, "it was restarted, or has a new leader"
+		l.since, l.replaced, l.why = now, now, "the witness was restarted, or its etcd has a new leader"
 		l.starts++
 	}
 	l.term = term
@@ -86,10 +87,11 @@ func (l *Lease) noteTerm(now time.Time, term uint64) {
 // has gone back, and another record with the version of the known one.
 func (l *Lease) wentBack(o Observation) string {
 	if o.Complete && o.Term != 0 && l.term != 0 && o.Term != l.term && o.Revision < l.revision {
-		return fmt.Sprintf("it was emptied or restored to an older state: its revision is %d and was %d", o.Revision, l.revision)
+		return fmt.Sprintf("the witness was emptied or restored to an older state: its revision is now %d, but was %d before",
+			o.Revision, l.revision)
 	}
 	if name := l.missing(o); name != "" {
-		return "it was emptied or restored to an older state: the record of " + name + " is gone"
+		return "the witness was emptied or restored to an older state: the record of " + name + " is missing"
 	}
 	older := func(version, known int64) bool {
 		return o.Complete && version != 0 && version < known && known <= o.Revision
@@ -99,13 +101,13 @@ func (l *Lease) wentBack(o Observation) string {
 		less := v.Version > known.Version && v.Record.Incarnation == known.Record.Incarnation && v.Record.Beat < known.Record.Beat
 		return less || older(v.Version, known.Version) || v.Version == known.Version && v.Record != known.Record
 	}); name != "" {
-		return "it was restored to an older state: the record of " + name + " is outdated"
+		return "the witness was restored to an older state: the record of " + name + " is outdated"
 	}
 	if v := o.Members; v.Version > l.members.Version && v.Record.Epoch < l.members.Record.Epoch || older(v.Version, l.members.Version) {
-		return "it was restored to an older state: the list of members is outdated"
+		return "the witness was restored to an older state: its list of members is outdated"
 	}
 	if v := o.Members; v.Version != 0 && v.Version == l.members.Version && v.Record.Epoch != l.members.Record.Epoch {
-		return "it was restored to an older state: the list of members was written again"
+		return "the witness was restored to an older state: its list of members has been overwritten with a different one"
 	}
 	if l.Knows(o) {
 		return ""
@@ -115,7 +117,7 @@ func (l *Lease) wentBack(o Observation) string {
 		return v.Version > known.Version && v.Record.Token < known.Record.Token || older(v.Version, known.Version) ||
 			v.Version == known.Version && v.Record != known.Record
 	}); name != "" {
-		return "it was restored to an older state: the record of " + name + " is outdated"
+		return "the witness was restored to an older state: the record of " + name + " is outdated"
 	}
 	return ""
 }
@@ -164,18 +166,18 @@ func (l *Lease) Condition(now time.Time) string {
 	case l.stranger != 0:
 		return l.err.Error()
 	case l.err != nil && l.answered.IsZero():
-		return "it has never answered this node: " + l.err.Error()
+		return "the witness has never answered this node: " + l.err.Error()
 	case l.err != nil && l.refuses:
 		return fmt.Sprintf("the witness has accepted no renewal for %v: %v", quote.Duration(now.Sub(l.answered)), l.err)
 	case l.err != nil:
-		return fmt.Sprintf("it has not answered for %v: %v", quote.Duration(now.Sub(l.answered)), l.err)
+		return fmt.Sprintf("the witness has not answered for %v: %v", quote.Duration(now.Sub(l.answered)), l.err)
 	case !l.replaced.IsZero() && now.Before(l.watched()):
-		return fmt.Sprintf("%s; nothing can be taken there for another %v", l.why, quote.Duration(l.watched().Sub(now)))
+		return fmt.Sprintf("%s; no VIP can be taken over through the witness for another %v", l.why, quote.Duration(l.watched().Sub(now)))
 	case l.took > l.pace.set.Renew/4:
-		return fmt.Sprintf("it is slow: the last answer took %v of the %v that a renewal may take",
+		return fmt.Sprintf("the witness is slow: its last answer took %v, and a lease renewal may take at most %v",
 			quote.Duration(l.took), quote.Duration(max(l.pace.set.Renew, l.cfg.Timing.Renew))) + l.capped()
 	case !l.strayed.IsZero() && now.Sub(l.strayed) < wait:
-		return "answers came late or twice, and were ignored"
+		return "some answers from the witness arrived late or twice, and were ignored"
 	}
 	return ""
 }

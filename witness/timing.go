@@ -72,11 +72,12 @@ func (t Timing) Check() error {
 	case t.Renew <= 0 || t.Hold <= 0 || t.Wait <= 0:
 		return fmt.Errorf("timing %v: renew, hold and wait must be positive", t)
 	case t.Wait < need:
-		return fmt.Errorf("timing %v is not safe: wait %v must be at least (hold %v + late %v) x 1.%02d = %v: "+
-			"a candidate could take while the holder still serves; raise wait or lower hold",
+		return fmt.Errorf("timing %v is not safe: wait %v must be at least (hold %v + late %v) x 1.%02d = %v, or a backup could "+
+			"take over while the holder is still serving; raise wait or lower hold",
 			t, t.Wait, t.Hold, t.Late, 2*driftPercent, need)
 	case t.Hold < 2*t.Renew:
-		return fmt.Errorf("timing %v: hold %v must be at least twice renew %v, or one lost renewal ends the holding",
+		return fmt.Errorf("timing %v: hold (%v) must be at least twice as long as renew (%v), or a single lost renewal would make "+
+			"the holder release the VIP",
 			t, t.Hold, t.Renew)
 	}
 	return nil

@@ -38,7 +38,7 @@ func TestTimingCheck(t *testing.T) {
 		{
 			"renews too seldom",
 			witness.Timing{Renew: 301 * ms, Hold: 600 * ms, Wait: 715 * ms, Late: 100 * ms},
-			"hold 600ms must be at least twice renew 301ms",
+			"hold (600ms) must be at least twice as long as renew (301ms)",
 		},
 		{"renews just often enough", witness.Timing{Renew: 300 * ms, Hold: 600 * ms, Wait: 715 * ms, Late: 100 * ms}, ""},
 		{"nothing", witness.Timing{}, "renew, hold and wait must be positive"},

@@ -176,7 +176,7 @@ func TestStrangerIsNoWitness(t *testing.T) {
 	b.leases["n2"].Take("web", 1)
 	b.pass(b.timing.Wait-b.timing.Renew, "n2")
 	b.holdsNot("n2", "web")
-	if why := b.leases["n2"].Condition(b.now); !strings.Contains(why, "another etcd cluster") {
+	if why := b.leases["n2"].Condition(b.now); !strings.Contains(why, "a different etcd cluster") {
 		t.Errorf("its condition is %q: it should say why nothing is free", why)
 	}
 	b.pass(2*b.timing.Renew, "n2")

@@ -90,7 +90,7 @@ func (s *Speaker) tick(one *session) {
 		before := one.trouble
 		if one.trouble = s.open(one); one.trouble != nil {
 			if before == nil || before.Error() != one.trouble.Error() {
-				s.log.Warn("cannot open a BFD session, trying again until it can", "bfd_instance", one.Name, "err", one.trouble)
+				s.log.Warn("cannot open a BFD session; retrying", "bfd_instance", one.Name, "err", one.trouble)
 			}
 			return
 		}
@@ -130,7 +130,8 @@ func (one *session) stands(now time.Time) State {
 	case one.trouble != nil:
 		is.Why = one.trouble.Error()
 	case one.far != 0:
-		is.Why = fmt.Sprintf("packets from %v have %d hops left, and need %d: raise max_hops", one.Neighbor, one.far, one.LeastTTL)
+		is.Why = fmt.Sprintf("packets from %v arrive with a TTL of %d, but at least %d is required: raise max_hops",
+			one.Neighbor, one.far, one.LeastTTL)
 	case state == bfd.Init:
 		is.Why = fmt.Sprintf("%v does not receive this host's packets", one.Neighbor)
 	case diag == bfd.Signaled:

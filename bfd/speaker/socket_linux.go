@@ -114,7 +114,8 @@ func (s *Speaker) listen(port uint16, v6 bool) (*receiver, error) {
 	}
 	open, err := new(net.ListenConfig).ListenPacket(context.Background(), network, ":"+strconv.Itoa(int(port)))
 	if errors.Is(err, unix.EADDRINUSE) {
-		err = fmt.Errorf("%w: another program has BFD sessions on this host, such as keepalived or bfdd of FRR: stop it", err)
+		err = fmt.Errorf("%w: another program on this host, such as keepalived or FRR's bfdd, is already using the BFD port: "+
+			"stop that program", err)
 	}
 	if err != nil {
 		return nil, err

@@ -40,8 +40,8 @@ type framing struct {
 const unstated = math.MaxInt64
 
 var (
-	errLongHeader = fmt.Errorf("the header of the answer is longer than %d bytes", maxHeader)
-	errNoHeader   = errors.New("the connection ended before the header of the answer")
+	errLongHeader = fmt.Errorf("the HTTP response header is longer than %d bytes", maxHeader)
+	errNoHeader   = errors.New("the connection was closed before a complete HTTP response header arrived")
 )
 
 // read reads the final answer.
@@ -72,7 +72,7 @@ func (r *answerReader) read(n parts) (Page, error) {
 		page.ChunkedDigest = digest(r.wire)
 		return page, nil
 	}
-	return Page{}, fmt.Errorf("%d interim answers without a final one", maxInterim)
+	return Page{}, fmt.Errorf("the server sent %d interim (1xx) responses, but no final response", maxInterim)
 }
 
 // header reads a status line and the lines up to the empty one.

@@ -73,8 +73,8 @@ func TestSloppyAnswers(t *testing.T) {
 		{"hangs in the header", ok, anything, true, "no answer in time"},
 		{"hangs in the page", ok + page[:len(page)-1], anything, true, "no answer in time"},
 		{"hangs between chunks", chunks + "5\r\nhello\r\n", anything, true, "no answer in time"},
-		{"half a page may hide an error", ok + page[:len(page)-1], noError, false, "the body ends after 10 bytes"},
-		{"half of the chunks, too", chunks + "5\r\nhello\r\n", noError, false, "the body ends after 5 bytes"},
+		{"half a page may hide an error", ok + page[:len(page)-1], noError, false, "the body was cut off after 10 bytes"},
+		{"half of the chunks, too", chunks + "5\r\nhello\r\n", noError, false, "the body was cut off after 5 bytes"},
 	} {
 		for _, packets := range []func(io.Reader) io.Reader{iotest.HalfReader, iotest.OneByteReader} {
 			answer := packets(strings.NewReader(row.answer))

@@ -24,7 +24,7 @@ type dnsProber struct {
 func newDNS(c virtual.Checker, check virtual.DNSCheck) (Prober, error) {
 	typ, known := dns.StringToType[check.Type]
 	if _, ok := dns.IsDomainName(check.Name); !known || !ok {
-		return nil, fmt.Errorf("DNS_CHECK: cannot query %s of %q", check.Type, check.Name)
+		return nil, fmt.Errorf("DNS_CHECK: cannot query type %s for the name %q: the type or the name is invalid", check.Type, check.Name)
 	}
 	return dnsProber{c, dns.Question{Name: dns.Fqdn(check.Name), Qtype: typ, Qclass: dns.ClassINET}}, nil
 }
@@ -63,15 +63,15 @@ func dnsAnswer(asked *dns.Msg, packet []byte) (ours bool, err error) {
 	err = got.Unpack(packet)
 	switch {
 	case len(packet) < dnsHeaderBytes:
-		return false, fmt.Errorf("%d bytes that are not a DNS message", len(packet))
+		return false, fmt.Errorf("the server's reply (%d bytes) is too short to be a DNS message", len(packet))
 	case got.Id != asked.Id || !got.Response:
 		return false, nil
 	case got.Rcode != dns.RcodeSuccess:
 		return true, rcodeError(got.Rcode)
 	case err != nil && !got.Truncated:
-		return true, fmt.Errorf("an invalid answer: %w", err)
+		return true, fmt.Errorf("the server's DNS reply is invalid: %w", err)
 	case len(got.Question) > 0 && !dnsSame(got.Question[0], asked.Question[0]):
-		return true, errors.New("an answer to a different question")
+		return true, errors.New("the server's DNS reply answers a different question than the one that was asked")
 	}
 	return true, nil
 }

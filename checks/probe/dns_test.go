@@ -142,7 +142,7 @@ func TestDNSBrokenServers(t *testing.T) {
 				m.Answer = append(m.Answer, &dns.NS{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeNS, Class: dns.ClassINET}, Ns: "a.root.test."})
 			})
 			return [][]byte{packet[:len(packet)-3]}
-		}, time.Minute, "an invalid answer: dns: overflowing header size"},
+		}, time.Minute, "the server's DNS reply is invalid: dns: overflowing header size"},
 		{"fails", func(_ []byte, reply replier) [][]byte {
 			return [][]byte{reply(func(m *dns.Msg) { m.Rcode = dns.RcodeServerFailure })}
 		}, time.Minute, "SERVFAIL instead of NOERROR"},
@@ -151,8 +151,11 @@ func TestDNSBrokenServers(t *testing.T) {
 		}, time.Minute, "RCODE 13 instead of NOERROR"},
 		{"an answer to another question with our number", func(_ []byte, reply replier) [][]byte {
 			return [][]byte{reply(func(m *dns.Msg) { m.Question[0].Qtype = dns.TypeMX })}
-		}, time.Minute, "an answer to a different question"},
-		{"no DNS at all", func([]byte, replier) [][]byte { return [][]byte{[]byte("hello")} }, time.Minute, "5 bytes that are not a DNS message"},
+		}, time.Minute, "the server's DNS reply answers a different question than the one that was asked"},
+		{
+			"no DNS at all", func([]byte, replier) [][]byte { return [][]byte{[]byte("hello")} }, time.Minute,
+			"the server's reply (5 bytes) is too short to be a DNS message",
+		},
 		{"the question come back", func(heard []byte, _ replier) [][]byte { return [][]byte{heard} }, shortly, "no answer in time"},
 		{"silence", func([]byte, replier) [][]byte { return nil }, shortly, "no answer in time"},
 	} {

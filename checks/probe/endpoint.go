@@ -75,13 +75,15 @@ func askHTTP(ctx context.Context, c virtual.Checker, e healthcheck.Endpoint) (r 
 	status := "status " + strconv.Itoa(page.Status)
 	switch {
 	case refusesTLS && !e.HasVirtualHost():
-		r.Failure = healthcheck.Failure{Cause: healthcheck.WantsName, Detail: "the server refuses TLS, and probably wants virtualhost NAME"}
+		const detail = "the server refuses the TLS handshake, and probably needs a host name: add virtualhost NAME"
+		r.Failure = healthcheck.Failure{Cause: healthcheck.WantsName, Detail: detail}
 	case err != nil:
 		r.Failure = failureOf(err, e)
 	case accepted:
 		r.Redirect = redirectOf(page, e)
 	case page.Status == http.StatusMisdirectedRequest && !e.HasVirtualHost():
-		r.Failure = healthcheck.Failure{Cause: healthcheck.WantsName, Detail: status + ", so the server wants virtualhost NAME"}
+		detail := status + ", so the server needs a host name: add virtualhost NAME"
+		r.Failure = healthcheck.Failure{Cause: healthcheck.WantsName, Detail: detail}
 	default:
 		r.Failure = healthcheck.Failure{Cause: healthcheck.WrongAnswer, Detail: status, Busy: meansBusy(page.Status)}
 	}
@@ -107,7 +109,7 @@ func runHealthCommand(ctx context.Context, e healthcheck.Endpoint) healthcheck.F
 	case exited:
 		return healthcheck.Failure{Cause: healthcheck.Refused, Detail: exit.Error()}
 	}
-	return healthcheck.Failure{Cause: healthcheck.Refused, Detail: "it cannot be started"}
+	return healthcheck.Failure{Cause: healthcheck.Refused, Detail: "the check command cannot be started"}
 }
 
 // failureOf classifies an error. It passes on none of its text, which may quote the request or the answer.

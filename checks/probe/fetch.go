@@ -49,7 +49,7 @@ type Page struct {
 func Fetch(ctx context.Context, c virtual.Checker) (Page, error) {
 	check, ok := c.Check.(virtual.HTTPCheck)
 	if !ok || len(check.URLs) == 0 {
-		return Page{}, fmt.Errorf("%s does not fetch pages", c.Check.Keyword())
+		return Page{}, fmt.Errorf("%s cannot fetch a page: that requires an HTTP_GET or SSL_GET with a url", c.Check.Keyword())
 	}
 	return fetch(ctx, c, check, check.URLs[0], parts{header: true, body: true, digest: true})
 }

@@ -50,7 +50,7 @@ func fileOutcome(check virtual.FileCheck, number int64) Outcome {
 	}
 	switch {
 	case check.Weight == 0 && (number == 0) == check.Reverse, move <= math.MinInt32:
-		return Outcome{Why: fmt.Sprintf("file %s: %d with weight %d", check.File.Path, number, check.Weight)}
+		return Outcome{Why: fmt.Sprintf("file %s contains %d, which fails the check at weight %d", check.File.Path, number, check.Weight)}
 	case check.Weight == 0:
 		return Outcome{OK: true}
 	}

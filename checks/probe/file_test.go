@@ -18,7 +18,7 @@ import (
 
 func TestFileOutcome(t *testing.T) {
 	add := func(n int) Outcome { return Outcome{OK: true, Adjust: lvs.Adjust{Kind: lvs.Add, Value: n}} }
-	down := func(why string) Outcome { return Outcome{Why: "file /w: " + why} }
+	down := func(why string) Outcome { return Outcome{Why: "file /w contains " + why} }
 	for _, row := range []struct {
 		weight  int
 		reverse bool
@@ -31,12 +31,12 @@ func TestFileOutcome(t *testing.T) {
 		{-3, true, 5, add(15)},
 		{1, true, 5, add(-5)},
 		{1, false, math.MinInt32 + 1, add(math.MinInt32 + 1)},
-		{1, false, math.MinInt32, down("-2147483648 with weight 1")},
-		{-2, false, math.MaxInt32, down("2147483647 with weight -2")},
+		{1, false, math.MinInt32, down("-2147483648, which fails the check at weight 1")},
+		{-2, false, math.MaxInt32, down("2147483647, which fails the check at weight -2")},
 		{math.MaxInt32, false, math.MaxInt32, add(math.MaxInt32)},
 		{0, false, 0, Outcome{OK: true}},
-		{0, false, 1, down("1 with weight 0")},
-		{0, true, 0, down("0 with weight 0")},
+		{0, false, 1, down("1, which fails the check at weight 0")},
+		{0, true, 0, down("0, which fails the check at weight 0")},
 		{0, true, 1, Outcome{OK: true}},
 	} {
 		check := virtual.FileCheck{File: reading.TrackFile{Path: "/w"}, Weight: row.weight, Reverse: row.reverse}

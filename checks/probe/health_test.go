@@ -13,7 +13,7 @@ func TestOnlyTheTimeoutOfACommandLooksLikeLoad(t *testing.T) {
 	for command, want := range map[string]healthcheck.Failure{
 		"/bin/true":          {},
 		"/bin/false hunter2": {Cause: healthcheck.Refused, Detail: "exit status 1"},
-		"/no/such/program":   {Cause: healthcheck.Refused, Detail: "it cannot be started"},
+		"/no/such/program":   {Cause: healthcheck.Refused, Detail: "the check command cannot be started"},
 		"/bin/sleep 600":     {Cause: healthcheck.Unanswered, Detail: "no answer in time", Busy: true},
 	} {
 		check := healthcheck.Check{Endpoint: healthcheck.Command(strings.Fields(command)), Timeout: time.Minute}
@@ -27,7 +27,7 @@ func TestOnlyTheTimeoutOfACommandLooksLikeLoad(t *testing.T) {
 }
 
 func TestARedirectGivesTheLineToWrite(t *testing.T) {
-	const unknown = "and the URL of a page that it serves"
+	const unknown = "followed by the URL of a page that the server serves without a redirect"
 	e := healthcheck.Endpoint{Shown: "http://127.0.0.1:8000/", FirstStatus: 200, LastStatus: 399}
 	for location, want := range map[string]string{
 		"https://127.0.0.1/":                    "https://127.0.0.1/",

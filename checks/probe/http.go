@@ -93,7 +93,7 @@ func (p *httpProber) search(page Page) string {
 	case !found && !re.NoMatch:
 		return fmt.Sprintf("the body does not match %q", re.Source)
 	case re.NoMatch && page.cut:
-		return fmt.Sprintf("the body ends after %d bytes, before the end that the server has announced: the rest may match %q", page.Size, re.Source)
+		return fmt.Sprintf("the body was cut off after %d bytes, so the missing part could still match %q", page.Size, re.Source)
 	}
 	return ""
 }

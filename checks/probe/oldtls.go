@@ -39,13 +39,14 @@ func withRemedy(err error, verifies bool) error {
 	has := func(parts ...string) bool {
 		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(err.Error(), part) })
 	}
-	const otherwise = "or check it with a MISC_CHECK that runs curl -k"
+	const otherwise = "or check the server with a MISC_CHECK that runs curl -k"
 	switch nothingShared := has("handshake failure", "insufficient security", "protocol version", "unconfigured cipher", "unsupported curve"); {
 	case nothingShared && verifies:
-		return fmt.Errorf("%w: with verify_host the server needs TLS 1.2 or later, with ECDHE; it may also want a client's certificate", err)
+		return fmt.Errorf("%w: with verify_host, the server must support TLS 1.2 or later with ECDHE; "+
+			"the server may also require a client certificate", err)
 	case nothingShared:
-		return fmt.Errorf("%w: unless the server wants a client's certificate, it has only what solovip lacks, such as DHE, CBC with SHA-384 or a brainpool curve: "+
-			"allow ECDHE with AES-GCM on it, %s", err, otherwise)
+		return fmt.Errorf("%w: either the server requires a client certificate, or it only offers algorithms that solovip does not "+
+			"support, such as DHE, CBC with SHA-384 or a brainpool curve. Enable ECDHE with AES-GCM on the server, %s", err, otherwise)
 	case !verifies && has("failed to parse certificate", "unsupported type of public key", "unsupported public key", "keys are insecure"):
 		return fmt.Errorf("%w: solovip cannot read this certificate: give the server a new one with a plain RSA or ECDSA key, %s", err, otherwise)
 	}

@@ -45,7 +45,7 @@ func TestOldTLS(t *testing.T) {
 	if out, err := exec.Command(program(t, "openssl"), "genrsa", "-out", key, "2048").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	const strict = "with verify_host the server needs TLS 1.2"
+	const strict = "with verify_host, the server must support TLS 1.2"
 	for _, row := range []struct {
 		name, certificate, options string
 		unverified, verified       string // part of the reason; empty: success
@@ -55,7 +55,10 @@ func TestOldTLS(t *testing.T) {
 		{"RSA key exchange", "", "-tls1_2 -cipher AES256-GCM-SHA384", "", strict},
 		{"CBC with SHA-256", "", "-tls1_2 -cipher ECDHE-RSA-AES128-SHA256", "", strict},
 		{"negative serial number", "-set_serial -5", "", "", "negative serial number"},
-		{"CBC with SHA-384", "", "-tls1_2 -cipher ECDHE-RSA-AES256-SHA384", "allow ECDHE with AES-GCM on it, or check it with a MISC_CHECK", strict},
+		{
+			"CBC with SHA-384", "", "-tls1_2 -cipher ECDHE-RSA-AES256-SHA384",
+			"Enable ECDHE with AES-GCM on the server, or check the server with a MISC_CHECK", strict,
+		},
 		{"unreadable", "-addext subjectKeyIdentifier=critical,hash", "", "give the server a new one", "failed to parse certificate"},
 	} {
 		t.Run(row.name, func(t *testing.T) {

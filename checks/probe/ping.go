@@ -100,7 +100,7 @@ func pingDial(c virtual.Checker) (net.Conn, error) {
 		fd, err = unix.Socket(family, unix.SOCK_RAW|flags, protocol)
 	}
 	if errors.Is(err, unix.EPERM) {
-		err = fmt.Errorf("%w: this needs CAP_NET_RAW, or our group in net.ipv4.ping_group_range", err)
+		err = fmt.Errorf("%w: a ping requires CAP_NET_RAW, or net.ipv4.ping_group_range must include solovip's group", err)
 	}
 	if err != nil {
 		return nil, unmadeError{err}

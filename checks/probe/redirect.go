@@ -16,14 +16,14 @@ func redirectOf(page Page, e healthcheck.Endpoint) string {
 	if page.Status/100 != 3 || !byDefault {
 		return ""
 	}
-	const format = "only a redirect (status %d), which does not test the site. Write: health %s; " +
-		"keep a try_vip after that. Or accept the redirect with status_code %[1]d"
+	const format = "only a redirect (status %d), which does not test the site. Use: health %s; if the line has try_vip, keep that " +
+		"at the end. Or accept the redirect with status_code %[1]d"
 	return fmt.Sprintf(format, page.Status, lineFor(page.Header.Get("Location"), e))
 }
 
 // lineFor returns the URL and the options that ask this host for a location. The server's text is used only where it is plain.
 func lineFor(location string, e healthcheck.Endpoint) string {
-	const unknown = "and the URL of a page that it serves"
+	const unknown = "followed by the URL of a page that the server serves without a redirect"
 	asked, err := url.Parse(e.Shown)
 	if err != nil {
 		return unknown

@@ -61,16 +61,16 @@ func smtpReply(r *bufio.Reader) (string, error) {
 		line := strings.TrimRight(string(raw), "\r\n")
 		switch {
 		case errors.Is(err, bufio.ErrBufferFull):
-			return "", fmt.Errorf("%s, a line of more than %d bytes,", quoted(line), smtpLineBytes)
+			return "", fmt.Errorf("got %s (a line longer than %d bytes)", quoted(line), smtpLineBytes)
 		case err != nil && line != "":
-			return "", fmt.Errorf("%s without a line end, %w,", quoted(line), readable(err))
+			return "", fmt.Errorf("got the incomplete line %s (%w)", quoted(line), readable(err))
 		case err != nil:
 			return "", readable(err)
 		case len(line) < 3 || strings.Trim(line[:3], "0123456789") != "" || len(line) > 3 && line[3] != ' ' && line[3] != '-':
-			return "", fmt.Errorf("%s, which is not a reply,", quoted(line))
+			return "", fmt.Errorf("got %s (not an SMTP reply)", quoted(line))
 		case len(line) == 3 || line[3] == ' ':
 			return line, nil
 		}
 	}
-	return "", fmt.Errorf("a reply of more than %d lines", smtpReplyLines)
+	return "", fmt.Errorf("got a reply of more than %d lines", smtpReplyLines)
 }

@@ -159,7 +159,10 @@ func TestSMTPBrokenServers(t *testing.T) {
 	}{
 		{"short replies without text", []string{"220\r\n", "250\r\n", "221\n"}, false, time.Minute, ""},
 		{"silence", nil, false, shortly, "greeting: no answer in time instead of 220"},
-		{"half a line and silence", []string{"220 mai"}, false, shortly, `greeting: "220 mai" without a line end, no answer in time, instead of 220`},
+		{
+			"half a line and silence", []string{"220 mai"}, false, shortly,
+			`greeting: got the incomplete line "220 mai" (no answer in time) instead of 220`,
+		},
 		{"half a reply and silence", []string{"220-one\r\n"}, false, shortly, "greeting: no answer in time instead of 220"},
 		{"closes at once", nil, true, time.Minute, "greeting: connection closed by the server instead of 220"},
 		{"closes after the greeting", []string{"220 a\r\n"}, true, time.Minute, "HELO: connection closed by the server instead of 250"},
@@ -167,15 +170,18 @@ func TestSMTPBrokenServers(t *testing.T) {
 		{"no greeting", []string{"421 too busy\r\n"}, false, time.Minute, `greeting: "421 too busy" instead of 220`},
 		{"a bad end of a greeting", []string{"220-welcome\r\n554 or not\r\n"}, false, time.Minute, `greeting: "554 or not" instead of 220`},
 		{"no QUIT", []string{"220 a\r\n", "250 b\r\n", "500 what\r\n"}, false, time.Minute, ""},
-		{"an endless banner", []string{endless}, false, time.Minute, "greeting: a reply of more than 100 lines instead of 220"},
+		{"an endless banner", []string{endless}, false, time.Minute, "greeting: got a reply of more than 100 lines instead of 220"},
 		{
 			"an endless line",
 			[]string{strings.Repeat("220", 1000)},
 			false, time.Minute,
-			`greeting: "` + strings.Repeat("220", 26) + `22...", a line of more than 1024 bytes, instead of 220`,
+			`greeting: got "` + strings.Repeat("220", 26) + `22..." (a line longer than 1024 bytes) instead of 220`,
 		},
-		{"another protocol", []string{"SSH-2.0-x\r\n"}, false, time.Minute, `greeting: "SSH-2.0-x", which is not a reply, instead of 220`},
-		{"control characters", []string{"220\x1b[2J\r\n"}, false, time.Minute, `greeting: "220\x1b[2J", which is not a reply, instead of 220`},
+		{"another protocol", []string{"SSH-2.0-x\r\n"}, false, time.Minute, `greeting: got "SSH-2.0-x" (not an SMTP reply) instead of 220`},
+		{
+			"control characters", []string{"220\x1b[2J\r\n"}, false, time.Minute,
+			`greeting: got "220\x1b[2J" (not an SMTP reply) instead of 220`,
+		},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()

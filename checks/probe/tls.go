@@ -85,7 +85,8 @@ func CheckFiles(files virtual.SSL, now time.Time) []error {
 	case err != nil:
 		found = append(found, fmt.Errorf("%w: SSL_GET checks fail", err))
 	case now.After(pair.Leaf.NotAfter):
-		found = append(found, fmt.Errorf("certificate: %s ended on %s: SSL_GET checks of servers that ask for it fail", files.Certificate, pair.Leaf.NotAfter.UTC().Format(time.DateOnly)))
+		found = append(found, fmt.Errorf("certificate: %s expired on %s: SSL_GET checks will fail for servers that require a "+
+			"client certificate", files.Certificate, pair.Leaf.NotAfter.UTC().Format(time.DateOnly)))
 	}
 	return found
 }
@@ -138,7 +139,8 @@ func unlock(text []byte, password string) ([]byte, error) {
 		}
 		switch {
 		case block.Type == "ENCRYPTED PRIVATE KEY":
-			return nil, errors.New("it is encrypted by PKCS #8: convert it with openssl rsa -aes256 -traditional, or store it without a password")
+			return nil, errors.New("the key is encrypted in PKCS #8 format, which is not supported: convert it with openssl rsa " +
+				"-aes256 -traditional, or store it without a password")
 		case x509.IsEncryptedPEMBlock(block): //nolint:staticcheck // weak, but existing files use it
 			der, err := x509.DecryptPEMBlock(block, []byte(password)) //nolint:staticcheck // as above
 			if err != nil || !isKey(der) {                            // a wrong password seems to fit in one of 256 cases

@@ -62,7 +62,7 @@ func TestCheckFiles(t *testing.T) {
 	}{
 		"nothing given": {virtual.SSL{}, nil},
 		"all well":      {virtual.SSL{CA: ca.File, Certificate: cert, Key: key}, nil},
-		"ended":         {virtual.SSL{CA: ca.File, Certificate: old, Key: oldKey}, []string{"certificate: " + old + " ended on "}},
+		"ended":         {virtual.SSL{CA: ca.File, Certificate: old, Key: oldKey}, []string{"certificate: " + old + " expired on "}},
 		"no key":        {virtual.SSL{Certificate: cert, Key: "/nothing/key"}, []string{"key: open /nothing/key"}},
 		"none is there": {virtual.SSL{CA: "/nothing/ca", Certificate: "/nothing/cert"}, []string{"ca: open /nothing/ca", "certificate: open /nothing/cert"}},
 	} {

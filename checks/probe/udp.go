@@ -52,13 +52,13 @@ func udpTalk(conn net.Conn, check virtual.UDPCheck) error {
 func udpReply(check virtual.UDPCheck, reply []byte) error {
 	switch n := len(reply); {
 	case n > check.MaxReply:
-		return fmt.Errorf("a reply of more than %d bytes", check.MaxReply)
+		return fmt.Errorf("the reply is longer than the maximum of %d bytes", check.MaxReply)
 	case n < check.MinReply:
-		return fmt.Errorf("a reply of %d bytes instead of %d or more", n, check.MinReply)
+		return fmt.Errorf("the reply is %d bytes long, but must be at least %d", n, check.MinReply)
 	}
 	for i := range min(len(reply), len(check.Reply)) {
 		if (reply[i]^check.Reply[i])&check.Mask[i] != 0 {
-			return fmt.Errorf("a reply with %02x instead of %02x in byte %d", reply[i], check.Reply[i], i+1)
+			return fmt.Errorf("the reply has %02x instead of %02x in byte %d", reply[i], check.Reply[i], i+1)
 		}
 	}
 	return nil

@@ -42,8 +42,14 @@ func TestUDP(t *testing.T) {
 		{"any reply", virtual.UDPCheck{MaxReply: 255, RequireReply: true}, say("x"), time.Minute, ""},
 		{"an empty reply", virtual.UDPCheck{MaxReply: 255, RequireReply: true}, say(""), time.Minute, ""},
 		{"as long as can be", virtual.UDPCheck{MaxReply: 5, RequireReply: true}, say("12345"), time.Minute, ""},
-		{"too long", virtual.UDPCheck{MaxReply: 5, RequireReply: true}, say("123456"), time.Minute, "a reply of more than 5 bytes"},
-		{"too short", virtual.UDPCheck{MinReply: 3, MaxReply: 5, RequireReply: true}, say("12"), time.Minute, "a reply of 2 bytes instead of 3 or more"},
+		{
+			"too long", virtual.UDPCheck{MaxReply: 5, RequireReply: true}, say("123456"), time.Minute,
+			"the reply is longer than the maximum of 5 bytes",
+		},
+		{
+			"too short", virtual.UDPCheck{MinReply: 3, MaxReply: 5, RequireReply: true}, say("12"), time.Minute,
+			"the reply is 2 bytes long, but must be at least 3",
+		},
 		{"the reply", virtual.UDPCheck{MaxReply: 255, RequireReply: true, Reply: []byte("pong"), Mask: ones}, say("pong"), time.Minute, ""},
 		{"the beginning", virtual.UDPCheck{MaxReply: 255, RequireReply: true, Reply: []byte("pong"), Mask: ones}, say("po"), time.Minute, ""},
 		{"more behind it", virtual.UDPCheck{MaxReply: 255, RequireReply: true, Reply: []byte("pong"), Mask: ones}, say("pong!"), time.Minute, ""},
@@ -51,7 +57,7 @@ func TestUDP(t *testing.T) {
 			"another reply",
 			virtual.UDPCheck{MaxReply: 255, RequireReply: true, Reply: []byte("pong"), Mask: ones},
 			say("ping"), time.Minute,
-			"a reply with 69 instead of 6f in byte 2",
+			"the reply has 69 instead of 6f in byte 2",
 		},
 		{
 			"half a byte that is not looked at",
@@ -61,7 +67,7 @@ func TestUDP(t *testing.T) {
 		{
 			"the other half",
 			virtual.UDPCheck{MaxReply: 255, RequireReply: true, Reply: []byte{0x10}, Mask: []byte{0xf0}},
-			say("\x2f"), time.Minute, "a reply with 2f instead of 10 in byte 1",
+			say("\x2f"), time.Minute, "the reply has 2f instead of 10 in byte 1",
 		},
 		{
 			"a payload of its own",

@@ -74,7 +74,7 @@ func (a *Agent) Off(ctx context.Context) error {
 
 // verify queries the status until it is off or the time for verification is over. switched is as for status.
 func (a *Agent) verify(ctx context.Context, switched *output) error {
-	ctx, cancel := wait.Limit{Name: "the time to verify", Time: a.cfg.Verify + a.cfg.Timeout}.Within(ctx)
+	ctx, cancel := wait.Limit{Name: "the time limit for verifying the power status", Time: a.cfg.Verify + a.cfg.Timeout}.Within(ctx)
 	defer cancel()
 	end := time.Now().Add(a.cfg.Verify)
 	for {
@@ -85,7 +85,7 @@ func (a *Agent) verify(ctx context.Context, switched *output) error {
 		case !time.Now().Before(end) && err != nil:
 			return err
 		case !time.Now().Before(end):
-			return fmt.Errorf("after %v its status is %v", a.cfg.Verify, state)
+			return fmt.Errorf("after %v, the node's power status is still %v", a.cfg.Verify, state)
 		}
 		if !wait.Pause(ctx, verifyEvery) {
 			return errors.Join(context.Cause(ctx), err)
@@ -127,10 +127,12 @@ func (a *Agent) status(ctx context.Context, switched *output) (State, error) {
 	case state == On || len(statusLines(out.stdout)) > 0:
 		return state, nil
 	case switched == nil:
-		return Unknown, fmt.Errorf(`%w: that means off only with the line "Status: OFF", or after action=off has succeeded: run the agent by hand`, err)
+		return Unknown, fmt.Errorf("%w: this exit status only means off if the agent also prints \"Status: OFF\", or if action=off "+
+			"has succeeded: run the agent by hand to see what it reports", err)
 	}
 	if line := complaint(out.both(), switched.both()); line != nil {
-		return Unknown, fmt.Errorf(`%s action=status: exit status 2 with the error %.200q: fix that, or let the agent print "Status: OFF"`, a.cfg.Program, line)
+		return Unknown, fmt.Errorf("%s action=status exited with status 2 (off), but also printed the error %.200q: fix that "+
+			"error, or make the agent print \"Status: OFF\"", a.cfg.Program, line)
 	}
 	return Off, nil
 }

@@ -97,7 +97,7 @@ type Metadata struct {
 }
 
 // ErrMetadata means that the agent's description could not be parsed.
-var ErrMetadata = errors.New("not the description of a fence agent")
+var ErrMetadata = errors.New("the output of action=metadata is not valid fence agent metadata")
 
 // ParseMetadata parses the output of action=metadata. Some agents print a line of text before the XML.
 func ParseMetadata(output []byte) (Metadata, error) {

@@ -68,18 +68,18 @@ func (g *Gate) Check() error {
 func (g *Gate) check() error {
 	c, err := dial()
 	if err != nil {
-		return fmt.Errorf("check the gate: %w", err)
+		return fmt.Errorf("check solovip's nftables tables: %w", err)
 	}
 	defer c.close()
 	for _, t := range g.layout.tables {
 		got, err := c.ListTableOfFamily(t.Name, t.Family)
 		switch {
 		case isNotThere(err):
-			return fmt.Errorf("check the gate: table %s: %w", t.Name, ErrGone)
+			return fmt.Errorf("check nftables table %s: %w", t.Name, ErrGone)
 		case err != nil:
-			return fmt.Errorf("check the gate: table %s: %w", t.Name, hint(err))
+			return fmt.Errorf("check nftables table %s: %w", t.Name, hint(err))
 		case got.Flags != 0:
-			return fmt.Errorf("check the gate: table %s is switched off (dormant): %w", t.Name, ErrGone)
+			return fmt.Errorf("nftables table %s is switched off (dormant): %w", t.Name, ErrGone)
 		}
 	}
 	for _, l := range append(g.lasting(), g.sharing()...) {
@@ -88,11 +88,11 @@ func (g *Gate) check() error {
 			err = ErrGone
 		}
 		if err != nil {
-			return fmt.Errorf("check the gate: set %s: %w", l.set.Name, err)
+			return fmt.Errorf("check nftables set %s: %w", l.set.Name, err)
 		}
 		want := slices.DeleteFunc(sorted(l.memory), func(a netip.Addr) bool { return kindOf(a) != l.kind })
 		if !slices.Equal(got, want) {
-			return fmt.Errorf("check the gate: set %s has %s instead of %s: %w", l.set.Name, list(got), list(want), ErrGone)
+			return fmt.Errorf("nftables set %s contains %s instead of %s: %w", l.set.Name, list(got), list(want), ErrGone)
 		}
 	}
 	if err := g.layout.checkChains(c); err != nil {
@@ -147,14 +147,14 @@ func (l *layout) checkChains(c *socket) error {
 		}
 		switch name, want := ch.chain.Name, l.intact[i]; {
 		case err != nil:
-			return fmt.Errorf("check the gate: chain %s: %w", name, err)
+			return fmt.Errorf("check nftables chain %s: %w", name, err)
 		case len(got.rules) != len(ch.rules):
-			return fmt.Errorf("check the gate: chain %s has %d rules instead of %d: %w", name, len(got.rules), len(ch.rules), ErrGone)
+			return fmt.Errorf("nftables chain %s has %d rules instead of %d: %w", name, len(got.rules), len(ch.rules), ErrGone)
 		case len(want.rules) != len(ch.rules): // it was damaged before it could be noted, so there is nothing to compare with
 		case got.head != want.head:
-			return fmt.Errorf("check the gate: chain %s has another hook, priority or policy: %w", name, ErrGone)
+			return fmt.Errorf("nftables chain %s has a different hook, priority or policy than solovip set: %w", name, ErrGone)
 		case !slices.Equal(got.rules, want.rules):
-			return fmt.Errorf("check the gate: a rule of chain %s was replaced: %w", name, ErrGone)
+			return fmt.Errorf("a rule in nftables chain %s was replaced: %w", name, ErrGone)
 		}
 	}
 	return nil
@@ -170,16 +170,17 @@ func (l *layout) checkArmed(c *socket, deadlines map[netip.Addr]time.Time) error
 		asked := boottime.Now()
 		elements, err := c.GetSetElements(p.armed)
 		if err != nil {
-			return fmt.Errorf("check the gate: set %s: %w", p.armed.Name, hint(err))
+			return fmt.Errorf("check nftables set %s: %w", p.armed.Name, hint(err))
 		}
 		for _, e := range elements {
 			a, _ := p.kind.addr(e.Key) // an invalid address is not armed
 			switch until, armed := deadlines[a]; {
 			case a == lateProbe(), a == ticketAddr():
 			case !armed:
-				return fmt.Errorf("check the gate: set %s has %s, which is not armed: %w", p.armed.Name, a, ErrGone)
+				return fmt.Errorf("nftables set %s allows traffic for %s, which should be blocked: %w", p.armed.Name, a, ErrGone)
 			case e.Timeout == 0, asked.Add(e.Expires).Sub(until) > armedBeyond:
-				return fmt.Errorf("check the gate: set %s has %s beyond its deadline: %w", p.armed.Name, a, ErrGone)
+				return fmt.Errorf("nftables set %s allows traffic for %s for longer than the permission lasts: %w",
+					p.armed.Name, a, ErrGone)
 			}
 		}
 	}

@@ -23,7 +23,7 @@ import (
 var (
 	// ErrGone means that the gate's tables in the kernel were changed or removed. Until Restore has put them
 	// back, guarded VIPs may be open without a limit.
-	ErrGone = errors.New("the gate's nftables tables were changed or removed")
+	ErrGone = errors.New("solovip's nftables tables were changed or removed")
 
 	// ErrLate means that a deadline has passed or could not be set in time. The VIPs concerned are shut.
 	ErrLate = grant.ErrLate
@@ -73,12 +73,12 @@ func Open(table string, log *slog.Logger) (*Gate, error) { return openLayout(new
 func openLayout(l *layout, log *slog.Logger) (*Gate, error) {
 	table := l.tables[0].Name
 	if table == "" || len(table) > 64 || strings.Trim(table, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
-		return nil, fmt.Errorf("open gate %q: a table's name is 1 to 64 of a-z, 0-9 and _", table)
+		return nil, fmt.Errorf("invalid nftables table name %q: it must consist of 1 to 64 characters from a-z, 0-9 and _", table)
 	}
 	g := &Gate{layout: l, log: repeats.New(log, "found"), nudged: make(chan struct{}, 1), vips: map[netip.Addr]bool{}, hushed: map[netip.Addr]bool{}, armed: map[netip.Addr]time.Time{}}
 	g.shared.members = map[netip.Addr]bool{}
 	if err := g.inherit(); err != nil {
-		return nil, fmt.Errorf("open gate %s: read the existing tables: %w", table, err)
+		return nil, fmt.Errorf("set up nftables table %s: read the existing tables: %w", table, err)
 	}
 	var err error
 	if g.gen, err = openGeneration(); err != nil {
@@ -194,7 +194,7 @@ func (g *Gate) Arm(until time.Time, addrs []netip.Addr) error {
 func (g *Gate) armable(addrs []netip.Addr) error {
 	for _, a := range addrs {
 		if !g.vips[a] {
-			return fmt.Errorf("arm %s: it is not guarded", a)
+			return fmt.Errorf("cannot unblock %s in nftables: the address is not managed by solovip's tables", a)
 		}
 	}
 	return nil
@@ -209,7 +209,8 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 		}
 		left := until.Sub(start.Add(slack))
 		if left > maxHold {
-			return fmt.Errorf("arm %s for %v: not a deadline on the boot clock", list(addrs), left)
+			return fmt.Errorf("cannot unblock %s in nftables for %v: the deadline is implausibly far away (it must be based on "+
+				"CLOCK_BOOTTIME)", list(addrs), left)
 		}
 		if left < minHold {
 			break
@@ -272,7 +273,7 @@ func (g *Gate) Rehearse() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if err := g.transact(func(c *socket) error { return g.remove(c, []netip.Addr{ticketAddr()}, armedOf, minHold) }); err != nil {
-		return fmt.Errorf("the gate cannot be armed (%w)", err)
+		return fmt.Errorf("nftables would not accept the timed entry that unblocks a VIP (%w)", err)
 	}
 	return nil
 }
@@ -345,7 +346,7 @@ func (g *Gate) Restore() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if err := g.rebuild(); err != nil {
-		return fmt.Errorf("restore the gate: %w", err)
+		return fmt.Errorf("restore solovip's nftables tables: %w", err)
 	}
 	return nil
 }
@@ -356,13 +357,13 @@ func (g *Gate) Close() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.vips) > 0 {
-		return fmt.Errorf("close the gate: still guarded: %s", list(g.guarded()))
+		return fmt.Errorf("cannot remove solovip's nftables tables, because they still protect these VIPs: %s", list(g.guarded()))
 	}
 	g.drop()
 	_ = g.gen.socket.Close() // an error changes nothing
 	c, err := dial()
 	if err != nil {
-		return fmt.Errorf("close the gate: %w", err)
+		return fmt.Errorf("remove solovip's nftables tables: %w", err)
 	}
 	defer c.close()
 	for _, t := range g.layout.tables {
@@ -370,7 +371,7 @@ func (g *Gate) Close() error {
 		c.DelTable(t)
 	}
 	if err := c.flush(); err != nil {
-		return fmt.Errorf("close the gate: %w", err)
+		return fmt.Errorf("remove solovip's nftables tables: %w", err)
 	}
 	return nil
 }
@@ -537,7 +538,7 @@ func sorted(addrs map[netip.Addr]bool) []netip.Addr {
 func plain(addrs []netip.Addr) ([]netip.Addr, error) {
 	for _, a := range addrs {
 		if !a.IsValid() || a.IsUnspecified() || a.Is4In6() || (a.Zone() != "") != (kindOf(a) == linkLocal) || len(a.Zone()) >= nameBytes {
-			return nil, fmt.Errorf("%q is not a plain IPv4 or IPv6 address, nor a link-local one with its interface", a)
+			return nil, fmt.Errorf("%q is neither a plain IPv4 or IPv6 address nor a link-local address with an interface", a)
 		}
 	}
 	return slices.Compact(slices.SortedFunc(slices.Values(addrs), netip.Addr.Compare)), nil

@@ -45,7 +45,10 @@ func (l *layout) steps() []nftcheck.Step {
 		{Needs: needsInet, Queue: addTable(l.tables[0])},
 		{Needs: "nftables tables of the family arp (CONFIG_NF_TABLES_ARP)", Queue: addTable(l.tables[1])},
 		{Needs: "nftables sets of addresses with timeouts (before Linux 5.7: the module nf_tables_set)", Queue: l.addSets},
-		{Needs: "the gate's nftables chains and rules", Queue: func(c *nftables.Conn) error { l.addChains(c); return nil }},
+		{
+			Needs: "the nftables chains and rules that block an expired VIP",
+			Queue: func(c *nftables.Conn) error { l.addChains(c); return nil },
+		},
 		{Needs: "to add and delete elements with a timeout in an nftables set", Queue: func(c *nftables.Conn) error {
 			g, addrs := &Gate{layout: l}, oneOfEachKind()
 			return errors.Join(g.remove(&socket{Conn: c}, addrs, armedOf, time.Minute), g.eachSet(addrs, time.Minute, armedOf, c.SetAddElements))

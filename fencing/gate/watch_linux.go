@@ -62,11 +62,11 @@ func (g *generation) now() (uint32, error) {
 	var buffer [256]byte
 	answer, err := g.ask(buffer[:])
 	if err != nil {
-		return 0, fmt.Errorf("ask for the generation of nftables: %w", err)
+		return 0, fmt.Errorf("request the generation ID of the nftables ruleset: %w", err)
 	}
 	ad, err := netlink.NewAttributeDecoder(answer[generationHeaders:])
 	if err != nil {
-		return 0, fmt.Errorf("read the generation of nftables: %w", err)
+		return 0, fmt.Errorf("read the generation ID of the nftables ruleset: %w", err)
 	}
 	ad.ByteOrder = binary.BigEndian
 	for ad.Next() {
@@ -74,7 +74,7 @@ func (g *generation) now() (uint32, error) {
 			return ad.Uint32(), nil
 		}
 	}
-	return 0, errors.New("the kernel's answer has no generation of nftables")
+	return 0, errors.New("the kernel's answer does not contain the generation ID of the nftables ruleset")
 }
 
 // ask returns the kernel's answer, which has at least the headers. The kernel takes no lock for it, and answers before the request
@@ -106,12 +106,12 @@ func (g *generation) ask(buffer []byte) ([]byte, error) {
 func (g *Gate) Watch(ctx context.Context) error {
 	tick, err := boottime.NewTimer() // a timer of package time wakes two threads, and each of them twice
 	if err != nil {
-		return fmt.Errorf("watch the gate: %w", err)
+		return fmt.Errorf("watch solovip's nftables tables for changes: %w", err)
 	}
 	defer tick.Close()
 	for {
 		if err := tick.Set(boottime.Now().Add(lookInterval(g))); err != nil {
-			return fmt.Errorf("watch the gate: %w", err)
+			return fmt.Errorf("watch solovip's nftables tables for changes: %w", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -103,7 +103,7 @@ func (c agent) awaitStart(ctx context.Context) error {
 		return fmt.Errorf("the service is not up, and %w", context.Cause(ctx))
 	}
 	if c.child.err != nil {
-		return fmt.Errorf("its start has failed (%w)", c.cfg.inWords(c.child.err))
+		return fmt.Errorf("the OCF agent's start action failed (%w)", c.cfg.inWords(c.child.err))
 	}
 	return c.enter(phaseBackground)
 }
@@ -138,7 +138,7 @@ func inspectAgent(ctx context.Context, cfg Config) []Doubt {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil // reading the configuration has warned of it
 	} else if err != nil {
-		return []Doubt{{"the OCF agent does not describe itself: " + err.Error(), "try " + program + " " + ocf.MetaData}}
+		return []Doubt{{"cannot read the OCF agent's meta-data: " + err.Error(), "try " + program + " " + ocf.MetaData}}
 	}
 	if all := misfits(is, cfg); len(all) > 0 || !slices.Contains(is.Actions, ocf.Validate) {
 		return all
@@ -159,17 +159,17 @@ func misfits(is ocf.Description, cfg Config) []Doubt {
 	var all []Doubt
 	given := ocf.Given(cfg.Env)
 	for _, name := range without(given, is.Parameters) {
-		remedy := "it has these: " + strings.Join(is.Parameters, ", ")
+		remedy := "the agent's parameters are: " + strings.Join(is.Parameters, ", ")
 		if meant := nearest.Word(name, is.Parameters); meant != "" {
 			remedy = fmt.Sprintf("did you mean %q?", meant)
 		}
 		all = append(all, Doubt{"the OCF agent has no parameter " + name, remedy})
 	}
 	for _, name := range without(is.Required, given) {
-		all = append(all, Doubt{"the OCF agent needs the parameter " + name, "write it into the ocf block"})
+		all = append(all, Doubt{"the OCF agent needs the parameter " + name, "add it to the ocf block"})
 	}
 	if cfg.Stateful.HasRoles() && !slices.Contains(is.Actions, ocf.Promote) {
-		all = append(all, Doubt{"the OCF agent cannot promote", "remove promotable"})
+		all = append(all, Doubt{"the OCF agent does not support the promote action", "remove promotable"})
 	}
 	return all
 }

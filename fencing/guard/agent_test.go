@@ -71,7 +71,7 @@ func TestAgentExitCodes(t *testing.T) {
 }
 
 func TestAgentStopsOnlyIfBothSaySo(t *testing.T) {
-	for stop, why := range map[string]string{"rm -f @DIR@/on; exit 1": "exit status 1 (failed)", "exit 0": "it still runs"} {
+	for stop, why := range map[string]string{"rm -f @DIR@/on; exit 1": "exit status 1 (failed)", "exit 0": "the service is still running"} {
 		cfg, _ := scripted(t, false, "start) touch @DIR@/on;; stop) "+stop+";; monitor) test -e @DIR@/on || exit 7;;")
 		if stop == "exit 0" {
 			cfg.StopTimeout = time.Second // it runs out
@@ -175,7 +175,7 @@ func TestAgentIsInspected(t *testing.T) {
 		`has no parameter direktory; did you mean "directory"?`: debians(t, "heartbeat:Filesystem", "device", "/dev/null", "direktory", "/mnt", "fstype", "ext4"),
 		"needs the parameter fstype":                            debians(t, "heartbeat:Filesystem", "device", "/dev/null", "directory", "/mnt"),
 		"rejects the parameters on this host: exit status 2":    debians(t, "heartbeat:Dummy", "state", "/no/such/directory/state"),
-		"cannot promote": dummy,
+		"does not support the promote action":                   dummy,
 	} {
 		doubts, err := guard.Inspect(t.Context(), cfg)
 		if err != nil || len(doubts) == 0 || !strings.Contains(doubts[0].Text+"; "+doubts[0].Remedy, why) {

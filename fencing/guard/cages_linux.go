@@ -197,7 +197,8 @@ func (c *cages) ended(ctx context.Context, ran, running []string) ([]string, err
 	case err != nil && ctx.Err() != nil:
 		return nil, err // the next check gets the answer
 	case err == nil && len(that(container.active)) == len(gone):
-		return nil, fmt.Errorf("%s has no process, and its engine says that it runs", strings.Join(gone, ", ")) // it may only be late
+		return nil, fmt.Errorf("container %s has no process, although the container engine reports it as running",
+			strings.Join(gone, ", ")) // it may only be late
 	}
 	return without(gone, that(container.done)), nil
 }
@@ -220,7 +221,7 @@ func (c *cages) started(ctx context.Context) ([]string, error) {
 		case one.active():
 			return nil, fmt.Errorf("%w for the container %s, which has no process", errNotYet, one.Name)
 		case one.State.Status == "exited":
-			return nil, fmt.Errorf("the container %s has ended with exit status %d", one.Name, one.State.ExitCode)
+			return nil, fmt.Errorf("the container %s has exited with status %d", one.Name, one.State.ExitCode)
 		}
 	}
 	return running, err

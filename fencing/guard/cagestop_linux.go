@@ -79,7 +79,7 @@ func (c *cages) end(ctx context.Context, force bool) error {
 	}
 	running, unsure, err := c.scan()
 	if unsure && c.muteFor() >= engineSlow {
-		return fmt.Errorf("containers may be left, and their engine %w", errMute)
+		return fmt.Errorf("some containers may still be running, and the container engine %w", errMute)
 	} else if unsure {
 		running, err = c.look(ctx)
 	}

@@ -95,7 +95,7 @@ func (g cgroup) visiblePIDs() ([]int, error) {
 	case err != nil || g == "":
 		return nil, err
 	case slices.Contains(pids, 0):
-		return nil, fmt.Errorf("%s has a process of another PID namespace", g)
+		return nil, fmt.Errorf("cgroup %s contains a process from a different PID namespace, which solovip cannot see", g)
 	case len(pids) == 0:
 		return nil, g.mounted()
 	}
@@ -110,7 +110,7 @@ func (g cgroup) mounted() error {
 		case is:
 			return nil
 		case err == nil || dir == filepath.Dir(dir):
-			return fmt.Errorf("the file system of %s is not mounted", g)
+			return fmt.Errorf("the cgroup file system that contains %s is not mounted", g)
 		case !errors.Is(err, fs.ErrNotExist):
 			return err
 		}

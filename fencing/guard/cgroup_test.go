@@ -42,7 +42,7 @@ func TestControlGroupFollowsADaemon(t *testing.T) {
 	p.cgroups = true
 	g := p.guard(Config{Start: sh(escapes, p.path("pid")), Stateful: awaited})
 	if !hasCgroups(t) {
-		wantError(t, g.Start(t.Context(), nil), "left its session")
+		wantError(t, g.Start(t.Context(), nil), "has detached from its start command")
 		killed(t, p.pid("pid"))
 		return
 	}

@@ -30,8 +30,8 @@ var (
 	// errNoStop is used as the result of the stop command if there is none.
 	errNoStop = errors.New("there is no stop command")
 
-	errEscaped = errors.New("the start command has exited, what it started has left its session, and there is no " +
-		"stop command: use one, or keep the service in the foreground, or make it a systemd unit")
+	errEscaped = errors.New("solovip cannot stop the service, because it has detached from its start command and the guard has no " +
+		"stop command: add a stop command, keep the service in the foreground, or make it a systemd unit")
 )
 
 // commands runs a service by start, stop and status commands.
@@ -196,7 +196,7 @@ func (c *commands) ownState(ctx context.Context) (State, error) {
 	members, doubtful, at, err := c.look()
 	switch {
 	case err != nil:
-		return Unknown, fmt.Errorf("list its processes: %w", err)
+		return Unknown, fmt.Errorf("list the service's processes: %w", err)
 	case len(members) > 0:
 		return Running, nil
 	case len(doubtful) > 0:
@@ -240,7 +240,7 @@ func stateBy(err error) (State, error) {
 	case code == 0:
 		return Running, nil
 	case code == 4, cannotRun(code):
-		return Unknown, fmt.Errorf("status command: exit %d", code)
+		return Unknown, fmt.Errorf("the status command exited with status %d", code)
 	}
 	return Stopped, nil
 }

@@ -151,7 +151,7 @@ func run(ctx context.Context, args, env []string, follow func(*os.File)) error {
 	case <-c.done:
 		return fmt.Errorf("%s was killed, because %w", args[0], context.Cause(ctx))
 	case <-time.After(killLimit): // it hangs in the kernel; the goroutine waits on until it exits
-		return fmt.Errorf("%s cannot be killed, and %w", args[0], context.Cause(ctx))
+		return fmt.Errorf("%s could not be killed after it was cancelled (%w)", args[0], context.Cause(ctx))
 	}
 }
 

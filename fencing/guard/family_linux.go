@@ -112,7 +112,7 @@ func (f *family) grouped() ([]process, error) {
 	for range tries {
 		pids, err := f.group.visiblePIDs()
 		if err != nil {
-			return nil, fmt.Errorf("look into the cgroup: %w", err)
+			return nil, fmt.Errorf("list the processes in the service's cgroup: %w", err)
 		}
 		if slices.Equal(pids, before) {
 			return nil, nil
@@ -123,7 +123,7 @@ func (f *family) grouped() ([]process, error) {
 		}
 		before = pids
 	}
-	return nil, errors.New("look into the cgroup: its processes keep changing")
+	return nil, errors.New("cannot list the processes in the service's cgroup, because they keep changing")
 }
 
 // kill sends SIGKILL repeatedly until no member is alive. It gives up killLimit after its first signal, and not after its beginning,
@@ -156,7 +156,7 @@ func (f *family) kill() error {
 func stillThere(signalled []process) error {
 	for _, p := range signalled {
 		if !p.ended() {
-			return fmt.Errorf("process %d is still there %v after SIGKILL", p.pid, killLimit)
+			return fmt.Errorf("process %d is still running %v after SIGKILL", p.pid, killLimit)
 		}
 	}
 	return fmt.Errorf("new processes still appear %v after the first SIGKILL", killLimit)
@@ -271,12 +271,12 @@ func stat(pid int) (process, error) {
 func parseStat(s string) (process, error) {
 	open, end := strings.IndexByte(s, '('), strings.LastIndexByte(s, ')')
 	if open < 0 || end < open {
-		return process{}, fmt.Errorf("process status %.80q: no name", s)
+		return process{}, fmt.Errorf("cannot parse the line %.80q from /proc/PID/stat: it has no process name", s)
 	}
 	f := strings.Fields(s[end+1:])
 	const state, parent, group, session, threads, start = 0, 1, 2, 3, 17, 19 // fields 3 to 6, 20 and 22
 	if len(f) <= start {
-		return process{}, fmt.Errorf("process status %.80q: too short", s)
+		return process{}, fmt.Errorf("cannot parse the line %.80q from /proc/PID/stat: it has too few fields", s)
 	}
 	pid, err0 := strconv.Atoi(strings.TrimSpace(s[:open]))
 	g, err1 := strconv.Atoi(f[group])

@@ -110,7 +110,7 @@ func TestControlGroupThatCannotBeSeen(t *testing.T) {
 	}
 	write("b/cgroup.procs", "0\n")
 	_, _, err := (&family{group: cgroup(dir)}).look()
-	wantError(t, err, "another PID namespace")
+	wantError(t, err, "a different PID namespace")
 
 	// What can be seen is killed all the same.
 	leader := stranger(t, "exec sleep 1000")

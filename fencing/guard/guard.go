@@ -177,7 +177,8 @@ func New(cfg Config) (*Guard, error) {
 	case err != nil && !errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf("guard %s: read its run file: %w", cfg.Name, err)
 	case rec != nil && rec.Systemd != cfg.Systemd:
-		return nil, fmt.Errorf("guard %s: it was started by a systemd unit or by commands, and the configuration now has the other: stop it first", cfg.Name)
+		return nil, fmt.Errorf("guard %s: the service was started with a different systemd setting than the configuration now has "+
+			"(another unit, or commands instead of a unit, or the reverse): stop the service first", cfg.Name)
 	}
 	return adopt(cfg, rec)
 }
@@ -246,7 +247,7 @@ func (c *Config) complete() error {
 	case c.Systemd != "" && c.Units == nil:
 		return errors.New("the guard has a systemd unit, but there is no connection to systemd")
 	case c.StopTimeout < 0 || c.Grace < 0 || c.StartTimeout < 0 || c.HealthInterval < 0 || c.HealthTimeout < 0:
-		return errors.New("a timeout is negative")
+		return errors.New("the guard's timeouts and intervals must not be negative")
 	}
 	c.fill()
 	return nil

@@ -135,7 +135,7 @@ func (w *watch) check(ctx context.Context) error {
 	case errors.Is(err, errDemoted), errors.Is(err, ocf.NotRunning): // there is no doubt to wait out
 		return fmt.Errorf("guard %s is not healthy, because %w", w.name, err)
 	case w.failed+1 >= w.by.fall:
-		return fmt.Errorf("guard %s is not healthy, %d times in a row, because %w", w.name, w.failed+1, err)
+		return fmt.Errorf("guard %s is not healthy (%d failed checks in a row), because %w", w.name, w.failed+1, err)
 	default:
 		w.failed++
 		w.tell(fmt.Errorf("guard %s is not healthy, because %w", w.name, err))
@@ -185,9 +185,9 @@ func (g *Guard) ended(ctx context.Context, patience time.Duration) (end, unknown
 	}
 	switch s, err := g.recentState(ctx); {
 	case s == Stopped:
-		return fmt.Errorf("guard %s has ended", g.name), nil
+		return fmt.Errorf("the service of guard %s has stopped", g.name), nil
 	case errors.Is(err, errPartly), errors.Is(err, errOutside) && !g.byHand.Load():
-		return fmt.Errorf("guard %s has ended, as %w", g.name, err), nil
+		return fmt.Errorf("the service of guard %s is considered stopped, because %w", g.name, err), nil
 	case err == nil:
 		return nil, g.unverifiable(ctx)
 	default:

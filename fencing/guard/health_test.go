@@ -23,14 +23,14 @@ func TestWatchFindsAnIllService(t *testing.T) {
 			case $n in 1|4|5|6) exit 0;; *) exit 1;; esac`, p.path("n")),
 	})
 	check(t, g.Start(t.Context(), nil))
-	wantError(t, g.Watch(t.Context()), "not healthy, 3 times in a row, because its health command has failed (exit status 1")
+	wantError(t, g.Watch(t.Context()), "not healthy (3 failed checks in a row), because its health command has failed (exit status 1")
 	if text, _ := os.ReadFile(p.path("n")); string(text) != "9\n" {
 		t.Errorf("asked %s times", text)
 	}
 	wantState(t, g, Running) // a check of the state changes nothing
 
 	NewSet(g).Tune([]Config{{Name: g.name, Health: sh("exec sleep 1000"), HealthInterval: brief}})
-	wantError(t, g.Watch(t.Context()), "not healthy, 2 times in a row, because its health command has failed (/bin/sh was killed")
+	wantError(t, g.Watch(t.Context()), "not healthy (2 failed checks in a row), because its health command has failed (/bin/sh was killed")
 }
 
 // If no event reports the end of a service, Watch finds it by polling the status command or the pid file.
@@ -50,7 +50,7 @@ func TestWatchFindsAnEnd(t *testing.T) {
 			found := make(chan error, 1)
 			go func() { found <- g.Watch(t.Context()) }()
 			killed(t, p.pid("pid"))
-			wantError(t, <-found, "guard web has ended")
+			wantError(t, <-found, "the service of guard web has stopped")
 			check(t, g.Kill(t.Context()))
 			check(t, os.Remove(p.path("pid")))
 		})
@@ -94,7 +94,7 @@ func TestWatchOfAUnit(t *testing.T) {
 	pid1.mu.Lock()
 	pid1.down, pid1.active = false, "failed"
 	pid1.mu.Unlock()
-	wantError(t, g.Watch(t.Context()), "guard web has ended")
+	wantError(t, g.Watch(t.Context()), "the service of guard web has stopped")
 }
 
 // Watch reports the first service of a set that ends, and stops watching the others.

@@ -15,7 +15,7 @@ import (
 const ControlGroupRemedy = "run solovip as root with /sys/fs/cgroup mounted writable; without that the guard needs a pid_file or a status command"
 
 // errNoHierarchy means that there is no place for control groups.
-var errNoHierarchy = errors.New("neither cgroups of version 2 nor systemd's of version 1 are mounted")
+var errNoHierarchy = errors.New("neither cgroup v2 nor systemd's cgroup v1 hierarchy is mounted")
 
 // CheckControlGroups returns why guards with commands get no control group on this host, or nil. It creates
 // nothing, and needs no privileges.

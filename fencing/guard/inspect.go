@@ -33,22 +33,32 @@ func Inspect(ctx context.Context, cfg Config) ([]Doubt, error) {
 	}
 	var all []Doubt
 	if enabled := s.enabled(ctx, c); len(enabled) > 0 && !cfg.Always {
-		all = append(all, Doubt{cfg.Systemd + " starts at boot: it runs on a backup until solovip stops it", "systemctl disable " + strings.Join(enabled, " ")})
+		all = append(all, Doubt{
+			cfg.Systemd + " starts at boot, so it also runs on a backup node until solovip stops it",
+			"systemctl disable " + strings.Join(enabled, " "),
+		})
 	}
 	if len(s.loose) > 0 {
-		all = append(all, Doubt{cfg.Systemd + " starts " + strings.Join(s.loose, ", ") + ", but does not stop it", "if that is part of the service, give it PartOf=" + cfg.Systemd})
+		all = append(all, Doubt{
+			cfg.Systemd + " starts " + strings.Join(s.loose, ", ") + ", but does not stop it",
+			"if that unit is part of the service, add PartOf=" + cfg.Systemd + " to it",
+		})
 	}
 	processes, _ := new(offspring).look(s) // without privileges they may be hidden
 	switch root := s.root(); {
 	case property[string](root.properties, "Type") == "oneshot" && !property[bool](root.properties, "RemainAfterExit"):
-		all = append(all, Doubt{cfg.Systemd + " is inactive again after its start, which counts as a failure", "give it RemainAfterExit=yes"})
+		all = append(all, Doubt{
+			cfg.Systemd + " becomes inactive again once it has started (Type=oneshot), which solovip treats as a failure",
+			"add RemainAfterExit=yes to the unit",
+		})
 	case cfg.Status.isSet():
 	case s.nameless:
 		all = append(all, Doubt{cfg.Systemd + " runs a container without a fixed name: solovip cannot see or kill it", "give the container a --name in the unit"})
 	case s.hollow() && len(processes) == 0:
 		all = append(all, Doubt{
-			cfg.Systemd + " has no process and no member unit: solovip cannot see whether its service is up or has stopped",
-			`guard the unit that has the processes, or add status "COMMAND", which exits with 0 while the service is up`,
+			cfg.Systemd + " has no process of its own, and no other unit belongs to it: " +
+				"solovip cannot see whether the service is up or has stopped",
+			"guard the unit that runs the processes, or add status \"COMMAND\" with a command that exits with 0 while the service is up",
 		})
 	}
 	return all, nil
@@ -80,7 +90,8 @@ func inspectCommands(cfg Config) []Doubt {
 		return nil
 	}
 	return []Doubt{{
-		"another program starts the service: solovip cannot see whether it is up or has stopped",
-		`write systemd UNIT instead of the commands, or add status "COMMAND", which exits with 0 while the service is up`,
+		"the start command leaves the service to another program, such as systemctl or a container engine: solovip cannot see " +
+			"whether the service is up or has stopped",
+		"use systemd UNIT instead of the commands, or add status \"COMMAND\" with a command that exits with 0 while the service is up",
 	}}
 }

@@ -168,7 +168,7 @@ func TestWhatBelongsToAUnit(t *testing.T) {
 		t.Run(unit+" is missed", func(t *testing.T) {
 			g := unitGuard(t, unit)
 			check(t, syscall.Kill(startServing(t, g, name), syscall.SIGKILL))
-			wantError(t, g.Watch(t.Context()), "has ended")
+			wantError(t, g.Watch(t.Context()), "the service of guard")
 			check(t, g.Stop(t.Context()))
 		})
 	}
@@ -191,7 +191,7 @@ func TestAMemberOnAStandbyIsStopped(t *testing.T) {
 
 func TestAnUmbrellaThatStartsNothing(t *testing.T) {
 	if withServices(t) {
-		wantError(t, unitGuard(t, "empty.service").Start(t.Context(), nil), "has started none")
+		wantError(t, unitGuard(t, "empty.service").Start(t.Context(), nil), "has not started any of them")
 	}
 }
 
@@ -236,7 +236,7 @@ func TestAUnitThatCannotBeSeen(t *testing.T) {
 		t.Error("the status command does not count")
 	}
 	check(t, os.Remove("/run/up"))
-	wantError(t, g.Watch(t.Context()), "has ended")
+	wantError(t, g.Watch(t.Context()), "the service of guard")
 	check(t, g.Stop(t.Context()))
 }
 
@@ -270,12 +270,12 @@ func TestInspect(t *testing.T) {
 		{Config{Systemd: "simple.service"}, ""},
 		{Config{Systemd: "umbrella.service"}, ""},
 		{Config{Systemd: "detached.service"}, ""},
-		{Config{Systemd: "blind.service"}, "has no process and no member unit"},
+		{Config{Systemd: "blind.service"}, "has no process of its own, and no other unit belongs to it"},
 		{Config{Systemd: "blind.service", Status: sh("true")}, ""},
-		{Config{Systemd: "forgets.service"}, "is inactive again after its start"},
+		{Config{Systemd: "forgets.service"}, "becomes inactive again once it has started"},
 		{Config{Systemd: "loose.target"}, "starts simple.service, but does not stop it"},
 		{Config{Systemd: "nameless.service"}, "without a fixed name"},
-		{Config{Start: sh("systemctl start simple")}, "another program starts the service"},
+		{Config{Start: sh("systemctl start simple")}, "leaves the service to another program"},
 		{Config{Start: sh("systemctl start simple"), PIDFile: "/run/simple.pid"}, ""},
 	} {
 		tt.cfg.Units = dial

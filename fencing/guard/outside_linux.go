@@ -59,7 +59,8 @@ func (u *unit) clear(ctx context.Context, c Units, s *service) error {
 		return err
 	}
 	u.cfg.Logger.Warn("the service runs outside of its unit; stopping it", "unit", u.cfg.Systemd, "pid", p.pid)
-	ctx, cancel := limit{"the time to stop", min(u.cfg.times.Load().toStop().time, s.root().timeout("TimeoutStopUSec"))}.within(ctx)
+	longest := min(u.cfg.times.Load().toStop().time, s.root().timeout("TimeoutStopUSec"))
+	ctx, cancel := limit{"the time limit for stopping the service", longest}.within(ctx)
 	defer cancel()
 	terminate(p)
 	for pause := 5 * time.Millisecond; wait.Pause(ctx, pause); pause = min(2*pause, 100*time.Millisecond) {

@@ -138,7 +138,8 @@ func (c *commands) follow() {
 	}
 	p, sure, err := readPIDFile(c.cfg.PIDFile)
 	if err == nil && !sure && p.pid != 0 && !c.started(p) {
-		err = fmt.Errorf("pid file %s can be written by others than root, and names process %d, which this guard has not started", c.cfg.PIDFile, p.pid)
+		err = fmt.Errorf("pid file %s is writable by a user other than root, and names process %d, which this guard has not started",
+			c.cfg.PIDFile, p.pid)
 	}
 	switch {
 	case err != nil:

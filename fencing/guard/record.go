@@ -89,7 +89,7 @@ func bootID() (string, error) {
 }
 
 // errDamaged means that the content of a run file is not valid.
-var errDamaged = errors.New("it is damaged")
+var errDamaged = errors.New("the file is damaged")
 
 // loadRecord reads the run file of a guard. A file of an earlier boot is removed and treated as missing,
 // because its processes ended with that boot. The error is os.ErrNotExist if there is no file, and errDamaged
@@ -101,7 +101,7 @@ func loadRecord(file string) (*record, error) {
 	}
 	if err != nil {
 		aside, asideErr := durable.SetAside(file)
-		return nil, errors.Join(fmt.Errorf("run file %s: %w, and kept as %s: %w", file, errDamaged, aside, err), asideErr)
+		return nil, errors.Join(fmt.Errorf("run file %s: %w, and has been moved to %s: %w", file, errDamaged, aside, err), asideErr)
 	}
 	boot, err := bootID()
 	if err != nil {

@@ -190,7 +190,7 @@ func (r *role) awaitRole(ctx context.Context) (State, error) {
 	defer end()
 	doubted := false
 	for pause := r.cfg.paced(0); ; pause = r.cfg.paced(pause) {
-		once, cancel := limit{"the time for an answer", Patience}.within(ctx)
+		once, cancel := limit{"the time limit for an answer", Patience}.within(ctx)
 		s, err := r.asked(once)
 		cancel()
 		if r.cfg.Doubted != nil && ctx.Err() == nil && (doubted || s == Unknown) {
@@ -299,7 +299,7 @@ func (g *Guard) Rejoin(ctx context.Context, env []string) error {
 	defer done()
 	g.standing.Store(uint32(isExcused))
 	if said, err := runSaying(ctx, g.cfg.Logger, "rejoin", g.cfg.Stateful.Rejoin.Args, slices.Concat(g.driver.env(), env)); err != nil {
-		return fmt.Errorf("the rejoin command of %s: %w", g.name, explain(ctx, err, said))
+		return fmt.Errorf("the rejoin command of guard %s failed: %w", g.name, explain(ctx, err, said))
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (u *unit) closeLatch(ctx context.Context, c Units, s *service) {
 	}
 	later, err := orderedAfter(ctx, c, own)
 	if at := slices.IndexFunc(s.names(), func(name string) bool { return slices.Contains(later, name) }); at >= 0 {
-		err = errors.New(s.names()[at] + " is ordered after " + own + ": remove that After=") // the latch would make it a cycle
+		err = errors.New(s.names()[at] + " is ordered after " + own + ": remove that After= dependency") // the latch would make it a cycle
 	}
 	if err == nil {
 		_, err = maker.StartTransientUnitContext(ctx, u.latch(), unordered, []dbus.Property{

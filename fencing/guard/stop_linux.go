@@ -32,7 +32,7 @@ func (c *commands) stop(ctx context.Context, l limit) error {
 	}
 	stopErr := c.ask(ctx)
 	if commandDecides && stopErr == nil {
-		ctx, cancel = limit{"the time for what the stop command has left", leftoverLimit}.within(ctx)
+		ctx, cancel = limit{"the time limit for processes left over after the stop command", leftoverLimit}.within(ctx)
 		defer cancel()
 	}
 	short, cancel := limit{"stop_timeout", c.cfg.times.Load().stop}.within(ctx)
@@ -220,7 +220,7 @@ func (c *commands) verify(stopErr, killErr error) error {
 		return c.finish()
 	}
 	if s == Running {
-		err = errors.New("it still runs")
+		err = errors.New("the service is still running")
 	} else if s == Stopped {
 		err = errors.New("a part of the service may still be running")
 	}

@@ -236,7 +236,7 @@ func TestRealSystemd(t *testing.T) {
 	check(t, g.Start(t.Context(), nil))
 	wantState(t, g, Running)
 	crash("web.service")
-	wantError(t, g.Watch(t.Context()), "has ended")
+	wantError(t, g.Watch(t.Context()), "the service of guard")
 	check(t, g.Start(t.Context(), nil))
 	check(t, g.Stop(t.Context()))
 	wantState(t, g, Stopped)
@@ -309,7 +309,7 @@ func TestRealSystemd(t *testing.T) {
 		return await.Seen(t, s) == Stopped
 	})
 	byHand()
-	wantError(t, g.Watch(t.Context()), "has ended")
+	wantError(t, g.Watch(t.Context()), "the service of guard")
 	check(t, g.Await(t.Context())) // an operator's pause: now it may stay as it is
 	ctx, cancel = context.WithTimeout(t.Context(), 10*often)
 	wantError(t, g.Watch(ctx), context.DeadlineExceeded.Error())
@@ -330,7 +330,7 @@ func TestRealSystemd(t *testing.T) {
 	})
 	check(t, err)
 	t.Cleanup(g.Close)
-	wantError(t, g.Start(t.Context(), nil), "start_timeout (1s) is over")
+	wantError(t, g.Start(t.Context(), nil), "start_timeout (1s) has expired")
 	wantState(t, g, Stopped)
 
 	for given, want := range map[string]string{"alias.service": "web.service", "web.service": "web.service", "absent.service": "absent.service"} {

@@ -46,7 +46,7 @@ type limit struct {
 	time    time.Duration
 }
 
-func (l limit) Error() string { return fmt.Sprintf("%s (%v) is over", l.keyword, l.time) }
+func (l limit) Error() string { return fmt.Sprintf("%s (%v) has expired", l.keyword, l.time) }
 
 func (limit) Unwrap() error { return context.DeadlineExceeded }
 
@@ -58,7 +58,9 @@ func (l limit) within(ctx context.Context) (context.Context, context.CancelFunc)
 // longestAnswer is how long one run of a status command may take in any case, unless health_timeout is longer.
 const longestAnswer = 15 * time.Second
 
-func (t *times) toAnswer() limit { return limit{"the time to ask for its state", t.answer} }
+func (t *times) toAnswer() limit {
+	return limit{"the time limit for querying the service's state", t.answer}
+}
 
 func (t *times) toStart() limit { return limit{"start_timeout", t.start} }
 

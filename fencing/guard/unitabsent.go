@@ -38,8 +38,8 @@ func (u *unit) look(ctx context.Context, c Units, s *service) (states, error) {
 	}
 	hasRun := u.ran.Load() || isFailed(root)
 	if isAbsent(root) && hasRun {
-		const remedy = "put its file back, then run systemctl daemon-reload"
-		return nil, fmt.Errorf("systemd no longer has the unit %s, which has run: %s", root.Name, remedy)
+		const remedy = "restore the unit file, then run systemctl daemon-reload"
+		return nil, fmt.Errorf("systemd no longer has the unit %s, although it was started earlier: %s", root.Name, remedy)
 	}
 	return all, nil
 }
@@ -52,7 +52,7 @@ func unloadable(m member) []Doubt {
 	case loadMasked:
 		return []Doubt{{m.name + " is masked, so it cannot start", "systemctl unmask " + m.name}}
 	case loadBadSetting, loadError:
-		remedy := "correct what `systemctl status " + m.name + "` names, then run systemctl daemon-reload"
+		remedy := "fix the error that `systemctl status " + m.name + "` shows, then run systemctl daemon-reload"
 		return []Doubt{{"systemd cannot load " + m.name + " (" + m.loadState() + "), so it cannot start", remedy}}
 	}
 	return nil

@@ -26,7 +26,7 @@ func (m member) grouped() ([]process, error) {
 		pids = append(pids, more...)
 	}
 	if slices.Contains(pids, 0) {
-		return nil, fmt.Errorf("%s has a process of another PID namespace", m.name)
+		return nil, fmt.Errorf("%s has a process in a different PID namespace, which solovip cannot see", m.name)
 	}
 	all, err := statAll(pids)
 	return slices.DeleteFunc(all, func(p process) bool { return p.dead }), err

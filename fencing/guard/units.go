@@ -132,7 +132,8 @@ func (u *unit) survey(ctx context.Context, c Units, age time.Duration) (s *servi
 		return nil, false, err
 	}
 	if err := u.groups.note(s, u.cfg.Systemd, u.file); err != nil {
-		u.cfg.Logger.Warn("the cgroups of a guarded unit are not saved: after a crash of solovip, only systemd could find its members", "unit", u.cfg.Systemd, "err", err)
+		u.cfg.Logger.Warn("cannot save the cgroups of a guarded unit: after a crash, "+
+			"solovip would depend on systemd to find the unit's processes", "unit", u.cfg.Systemd, "err", err)
 	}
 	u.cages.use(s.containers)
 	u.mu.Lock()
@@ -238,7 +239,7 @@ func (u *unit) remains(ctx context.Context, c Units, s *service) (State, error) 
 		return Unknown, err
 	}
 	if len(left) > 0 || u.offspring.alive() {
-		return Running, fmt.Errorf("%w: processes have outlived %s", errPartly, u.cfg.Systemd)
+		return Running, fmt.Errorf("%w: some processes are still running although %s has stopped", errPartly, u.cfg.Systemd)
 	}
 	if p, err := u.outside(ctx, c, s); err != nil {
 		return Unknown, err

@@ -126,13 +126,13 @@ func TestSystemdUnit(t *testing.T) {
 		},
 		{
 			"start fails", &systemd{active: "inactive", result: "failed"},
-			func(g *Guard) error { return g.Start(t.Context(), nil) }, `ended as "failed"`,
+			func(g *Guard) error { return g.Start(t.Context(), nil) }, `ended with the result "failed"`,
 			[]string{"start", "kill", "stop", "kill", "reset-failed"},
 			Stopped, false,
 		},
 		{
 			"start hangs", &systemd{active: "inactive"},
-			func(g *Guard) error { return g.Start(t.Context(), nil) }, "not up",
+			func(g *Guard) error { return g.Start(t.Context(), nil) }, "to finish starting",
 			[]string{"start", "kill", "stop", "kill", "reset-failed"},
 			Stopped, false,
 		},

@@ -58,7 +58,7 @@ func (u *unit) bringUp(ctx context.Context, c Units) error {
 		select {
 		case r := <-result:
 			if r != "done" {
-				return fmt.Errorf("the job for %s ended as %q", u.cfg.Systemd, r)
+				return fmt.Errorf("systemd's start job for %s ended with the result %q", u.cfg.Systemd, r)
 			}
 		default:
 		}
@@ -75,11 +75,11 @@ func (u *unit) bringUp(ctx context.Context, c Units) error {
 func started(s *service, all states) error {
 	for _, one := range all {
 		if isStarting(one) && (one == all[0] || s.root().hollow()) {
-			return fmt.Errorf("%w for %s, which is not up", errNotYet, one.Name)
+			return fmt.Errorf("%w for %s to finish starting", errNotYet, one.Name)
 		}
 	}
 	if root := all[0]; !isUp(root) || isRestarting(root) {
-		return fmt.Errorf("%s is %s after the start", root.Name, root.SubState)
+		return fmt.Errorf("%s is in state %s after being started", root.Name, root.SubState)
 	}
 	for i, one := range all {
 		if s.root().hollow() && s.members[i].wanted && (isFailed(one) || isRestarting(one)) {
@@ -112,12 +112,14 @@ func (u *unit) findSigns(ctx context.Context, before *service) error {
 		}
 		if u.cfg.Status.isSet() {
 			if state, err := u.awaited(ctx, &said); state != Running {
-				return errors.Join(fmt.Errorf("%w for the status command, which says %v", errNotYet, state), err)
+				return errors.Join(fmt.Errorf("%w for the status command to report that the service is running (it reports %v)",
+					errNotYet, state), err)
 			}
 			return nil
 		}
 		if s.root().umbrella() && len(all.up()) == 1 && !slices.ContainsFunc(s.root().units("Wants", "Requires"), isService) {
-			return fmt.Errorf("%s only stands for other units, and has started none; enable them, or guard one of them", u.cfg.Systemd)
+			return fmt.Errorf("%s only groups other units, and has not started any of them; enable those units, "+
+				"or guard one of them directly", u.cfg.Systemd)
 		}
 		found.members = nil
 		for i, m := range s.members {
@@ -130,7 +132,7 @@ func (u *unit) findSigns(ctx context.Context, before *service) error {
 		}
 		others := len(found.members)+len(found.containers) > 0
 		if !others && len(s.containers) > 0 {
-			return fmt.Errorf("no container of %s runs after its start", u.cfg.Systemd)
+			return fmt.Errorf("%s has started, but none of its containers is running", u.cfg.Systemd)
 		}
 		found.processes, found.unseen = !others && len(processes) > 0, !others && len(processes) == 0
 		return nil

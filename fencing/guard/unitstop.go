@@ -229,7 +229,7 @@ func (e *ending) rest(ctx context.Context, c Units) error {
 		return err
 	}
 	if len(left) > 0 {
-		return fmt.Errorf("%w for %d processes that have outlived %s", errNotYet, len(left), e.cfg.Systemd)
+		return fmt.Errorf("%w for %d processes that are still running although %s has stopped", errNotYet, len(left), e.cfg.Systemd)
 	}
 	switch state, err := e.awaited(ctx, &e.said); {
 	case err != nil:
@@ -237,7 +237,7 @@ func (e *ending) rest(ctx context.Context, c Units) error {
 	case state != Stopped && kills && !e.force:
 		return errors.New("the status command says that the service is still running")
 	case state != Stopped:
-		return fmt.Errorf("%w for the status command, which says that it runs", errNotYet)
+		return fmt.Errorf("%w for the status command to report that the service has stopped", errNotYet)
 	}
 	return nil
 }
@@ -265,7 +265,8 @@ func (e *ending) failures(ctx context.Context, c Units, all states) error {
 		}
 	}
 	if e.unstopped = unstopped; len(unstopped) > 0 {
-		return fmt.Errorf("the stop of %s has failed: end what it has started, then run systemctl reset-failed %[1]s", strings.Join(unstopped, " "))
+		return fmt.Errorf("stopping %s failed: stop whatever the unit has started, then run systemctl reset-failed %[1]s",
+			strings.Join(unstopped, " "))
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // ErrFailed means that the address still answered after its deadline, or was not removed.
-var ErrFailed = errors.New("the gate does not work on this host")
+var ErrFailed = errors.New("solovip's nftables rules do not block an expired VIP correctly on this host")
 
 // Options are the options of a test.
 type Options struct {
@@ -45,7 +45,7 @@ func Run(ctx context.Context, opt Options) error {
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find this program: %w", err)
+		return fmt.Errorf("find the path of the solovip executable: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, self, opt.Again...)
 	cmd.Env = append(os.Environ(), roleVariable+"="+roleStage)
@@ -65,9 +65,10 @@ func Run(ctx context.Context, opt Options) error {
 	case err != nil && why != "":
 		return errors.New(why)
 	case errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("make namespaces: %w: run this as root, or allow ordinary users to make user namespaces", err)
+		return fmt.Errorf("create namespaces for the test: %w: run this command as root, "+
+			"or allow ordinary users to create user namespaces", err)
 	case err != nil:
-		return fmt.Errorf("test in namespaces: %w", err)
+		return fmt.Errorf("run the test in its namespaces: %w", err)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ const addressLimit = 10 * time.Second
 // blindLimit is the longest gap between questions around the deadline for a round to count.
 const blindLimit = 50 * time.Millisecond
 
-var errBusy = errors.New("this machine is too busy for the test; no fault was found in the rounds that were played")
+var errBusy = errors.New("this machine is too busy to finish the test; no fault was found in the completed rounds")
 
 // attempts is the maximum number of rounds played for each round that has to count.
 const attempts = 8
@@ -50,7 +50,7 @@ func runStage(ctx context.Context, opt Options) error {
 	defer s.eye.close()
 	conn, err := echo(ctx)
 	if err != nil {
-		return fmt.Errorf("echo datagrams: %w", err)
+		return fmt.Errorf("start the UDP echo server for the test: %w", err)
 	}
 	defer conn.Close()
 	done := make(chan struct{})
@@ -58,7 +58,8 @@ func runStage(ctx context.Context, opt Options) error {
 	go s.eye.ask(done)
 	go s.eye.hearUDP()
 	go s.eye.hearARP()
-	s.say("%s: a process that holds an address for %v, renewed each %v, is frozen %d times\n", kernel(), hold, renew, opt.Rounds)
+	s.say("%s: a test process holds an address with a permission of %v, which it renews every %v. The process is frozen %d times\n",
+		kernel(), hold, renew, opt.Rounds)
 	var margins []time.Duration
 	failed := false
 	for i := 0; len(margins) < 2*opt.Rounds; i++ {
@@ -67,7 +68,7 @@ func runStage(ctx context.Context, opt Options) error {
 			return err
 		}
 		if r.blind > blindLimit && r.udp >= 0 && r.arp >= 0 {
-			s.say("round %d  does not count: this machine was too busy to ask for %v\n", i+1, round(r.blind))
+			s.say("round %d  skipped: this machine was too busy, and sent no probes for %v\n", i+1, round(r.blind))
 			if i+1 >= attempts*opt.Rounds {
 				return errBusy
 			}
@@ -75,14 +76,15 @@ func runStage(ctx context.Context, opt Options) error {
 		}
 		margins = append(margins, r.udp, r.arp)
 		failed = failed || r.udp < 0 || r.arp < 0 || r.off > addressLimit
-		s.say("round %d  UDP blocked %v before the deadline, ARP %v before; the address off %v after\n", i+1, round(r.udp), round(r.arp), round(r.off))
+		s.say("round %d  UDP blocked %v before the deadline, ARP %v before; the address was removed %v after the deadline\n",
+			i+1, round(r.udp), round(r.arp), round(r.off))
 	}
 	if failed {
-		s.say("FAILED: an answer came after the deadline, or the address stayed for more than %v\n", addressLimit)
+		s.say("FAILED: the address still answered after the deadline, or was not removed within %v\n", addressLimit)
 		return ErrFailed
 	}
 	s.sayLate(ctx, -slices.Min(margins))
-	s.say("passed: blocked between %v and %v before the deadline, never after it (questions each %v)\n",
+	s.say("passed: blocked between %v and %v before the deadline, never after it (probed every %v)\n",
 		round(slices.Min(margins)), round(slices.Max(margins)), askEvery)
 	return nil
 }
@@ -95,10 +97,11 @@ func (s *stage) sayLate(ctx context.Context, seen time.Duration) {
 		late, err = g.Late(ctx)
 	}
 	if err != nil {
-		s.say("X, how late a stop can be, is not known: %v\n", err)
+		s.say("cannot measure how late this kernel may block an expired VIP (X): %v\n", err)
 		return
 	}
-	s.say("X, how late a stop can be, is %v on this kernel; with `timing auto` a node measures that at its start\n", witness.LateBy(max(late, seen)))
+	s.say("this kernel may block an expired VIP up to %v late (X); with `timing auto`, a node measures this itself when it starts\n",
+		witness.LateBy(max(late, seen)))
 }
 
 func (s *stage) say(format string, args ...any) {
@@ -117,7 +120,7 @@ func (s *stage) build() error {
 		}
 		defer unix.Close(here)
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("make a network namespace: %w", err)
+			return fmt.Errorf("create a network namespace: %w", err)
 		}
 		cable := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: eyeLink}, PeerName: stageLink, PeerNamespace: netlink.NsFd(here)}
 		if err := netlink.LinkAdd(cable); err != nil {
@@ -155,7 +158,7 @@ func bringUp(name, addr string) error {
 		}
 	}
 	if err := netlink.LinkSetUp(link); err != nil {
-		return fmt.Errorf("set %s up: %w", name, err)
+		return fmt.Errorf("bring %s up: %w", name, err)
 	}
 	return nil
 }
@@ -181,7 +184,7 @@ const renewals = 4
 func (s *stage) round(ctx context.Context, number int) (figures, error) {
 	cmd, out, err := startHolder(s.opt.Again)
 	if err != nil {
-		return figures{}, fmt.Errorf("start a holder: %w", err)
+		return figures{}, fmt.Errorf("start the test process that holds the address: %w", err)
 	}
 	defer func() {
 		_ = cmd.Process.Kill()
@@ -191,18 +194,18 @@ func (s *stage) round(ctx context.Context, number int) (figures, error) {
 	_, _, before := s.eye.seen()
 	for range renewals {
 		if !lines.Scan() {
-			return figures{}, errors.New("the holder has ended: see above")
+			return figures{}, errors.New("the test process that holds the address has exited: see the output above")
 		}
 	}
 	if _, _, now := s.eye.seen(); now == before {
-		return figures{}, errors.New("the address does not answer while it is held: nothing can be tested")
+		return figures{}, errors.New("the test address does not answer even while it is held, so the test cannot run")
 	}
 	// Freeze at a different point between two renewals in each round.
 	if !wait.Pause(ctx, time.Duration(number)*renew/7%renew) {
 		return figures{}, ctx.Err()
 	}
 	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		return figures{}, fmt.Errorf("freeze the holder: %w", err)
+		return figures{}, fmt.Errorf("freeze the test process that holds the address: %w", err)
 	}
 	deadline, err := lastDeadline(lines, out)
 	if err != nil {

@@ -49,7 +49,8 @@ func (d driver) setting(path string) string {
 func (d driver) resets() error {
 	switch {
 	case d.options&unix.WDIOF_ALARMONLY != 0:
-		return fmt.Errorf("%w, but only raises an alarm: name another device (wdctl shows what each is), or load softdog", ErrNoReset)
+		return fmt.Errorf("%w, but only raises an alarm: configure a different device (wdctl describes each one), or load softdog",
+			ErrNoReset)
 	case d.isIPMI() && d.setting(ipmiParameters+"action") == "none":
 		return fmt.Errorf("%w: load ipmi_watchdog with action=reset", ErrNoReset)
 	}

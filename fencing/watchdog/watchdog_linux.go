@@ -21,7 +21,7 @@ type Device struct {
 }
 
 // ErrLate means that the watchdog was not petted, because it would have reset the machine too late.
-var ErrLate = errors.New("the watchdog gets no keepalive: it would reset this machine too late")
+var ErrLate = errors.New("no keepalive was sent to the watchdog, because that would delay the reset of this machine past the deadline")
 
 // Open opens the device, /dev/watchdog for example, which starts its timer with the timeout that it has. Call
 // SetTimeout right after it. A device that does not reset the machine is closed again, and the error wraps ErrNoReset.
@@ -29,15 +29,17 @@ func Open(path string) (*Device, error) {
 	file, err := os.OpenFile(path, os.O_WRONLY, 0)
 	switch {
 	case errors.Is(err, unix.EBUSY):
-		return nil, fmt.Errorf("open the watchdog: %w: another process uses it: turn off RuntimeWatchdogSec= of systemd for this device, and stop the watchdog daemon", err)
+		return nil, fmt.Errorf("open the watchdog: %w: another process is using the device: turn off systemd's RuntimeWatchdogSec= "+
+			"for it, and stop any watchdog daemon", err)
 	case errors.Is(err, unix.ENOENT):
-		return nil, fmt.Errorf("open the watchdog: %w: load the module of this machine's watchdog, or softdog if it has none", err)
+		return nil, fmt.Errorf("open the watchdog: %w: load the kernel module for this machine's hardware watchdog, "+
+			"or softdog if there is none", err)
 	case err != nil:
 		return nil, fmt.Errorf("open the watchdog: %w", err)
 	}
 	info, err := unix.IoctlGetWatchdogInfo(int(file.Fd()))
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("query %s: %w: it is not a watchdog", path, err), file.Close())
+		return nil, errors.Join(fmt.Errorf("query %s: %w: the device is not a watchdog", path, err), file.Close())
 	}
 	var st unix.Stat_t
 	_ = unix.Fstat(int(file.Fd()), &st)                                                                                                      // without its number, the device's settings count as unknown
@@ -69,11 +71,11 @@ func (d *Device) SetTimeout(timeout time.Duration) (time.Duration, error) {
 	}
 	// The option bits do not tell whether this works.
 	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int(timeout/time.Second)); err != nil && !d.driver.keepsTimeout(err) {
-		return 0, fmt.Errorf("set the watchdog %s to %v: %w", d.path, timeout, err)
+		return 0, fmt.Errorf("set the timeout of the watchdog %s to %v: %w", d.path, timeout, err)
 	}
 	seconds, err := unix.IoctlGetInt(fd, unix.WDIOC_GETTIMEOUT)
 	if err == nil && seconds <= 0 {
-		err = fmt.Errorf("it says %d s: name another device", seconds)
+		err = fmt.Errorf("the device reports an invalid timeout of %d s: configure a different device", seconds)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("read the timeout of the watchdog %s: %w", d.path, err)
@@ -85,7 +87,7 @@ func (d *Device) SetTimeout(timeout time.Duration) (time.Duration, error) {
 // count restarts the timer by a write, which every driver supports. The ioctl is optional.
 func (d *Device) count() error {
 	if _, err := d.file.Write([]byte{0}); err != nil {
-		return fmt.Errorf("pet the watchdog: %w", err)
+		return fmt.Errorf("send a keepalive to the watchdog: %w", err)
 	}
 	return nil
 }
@@ -118,7 +120,7 @@ func (d *Device) Pet(by time.Time) error {
 func (d *Device) Disarm() error {
 	_, err := d.file.WriteString("V") // the magic character: closing the device now stops the timer
 	if err != nil {
-		err = fmt.Errorf("stop the watchdog %s: %w: it resets this machine within %v", d.path, err, d.timeout)
+		err = fmt.Errorf("stop the watchdog %s: %w: the watchdog will reset this machine within %v", d.path, err, d.timeout)
 	}
 	return errors.Join(err, d.Close())
 }

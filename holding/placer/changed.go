@@ -166,7 +166,7 @@ func (pl *Placer) restore(at placed) (look []string, err error) {
 	case !gone:
 		return pl.disturb(at.claim), nil // it is there, maybe with other settings
 	}
-	pl.Mended(at.claim, at.want.String()+": it was gone")
+	pl.Mended(at.claim, at.want.String()+": the address had been removed")
 	pl.Greet(at.want)
 	return nil, nil
 }
@@ -183,6 +183,6 @@ func (pl *Placer) expel(at placed, stray holding.Address) error {
 		pl.places.keep(stray, true)
 		return nil
 	}
-	pl.Mended(at.claim, stray.String()+": somebody has added it, and this node is not the holder")
+	pl.Mended(at.claim, stray.String()+": somebody had added the address, although this node is not the holder")
 	return pl.remove(at.want)
 }

@@ -19,7 +19,8 @@ func (pl *Placer) warnNarrow(iface string, there []holding.Entry) {
 			continue
 		}
 		if narrow = append(narrow, subnet); !slices.Contains(pl.narrow[iface], subnet) {
-			pl.Log.Warn("a virtual address has a longer prefix than the host's own, so its holder uses it as the source address: write the host's prefix length, or /32",
+			pl.Log.Warn("a VIP has a longer prefix than the host's own address, so the holder will use the VIP as its source "+
+				"address: give the VIP the host's prefix length, or /32",
 				"subnet", subnet.String(), "own", own[i].String())
 		}
 	}

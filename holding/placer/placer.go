@@ -86,7 +86,7 @@ func New(cfg Config) *Placer {
 }
 
 // ErrShort means that the address is missing and the permission ends too soon to add it.
-var ErrShort = errors.New("the permission ends before an address could be put on")
+var ErrShort = errors.New("the permission to hold the VIP expires too soon to add the address")
 
 // Hold adds the wanted addresses of a claim, or extends their lifetimes, and removes addresses that it added before
 // and that are no longer wanted. lifetime returns how long an address may live from the time of the call; 0: its
@@ -220,7 +220,8 @@ func (pl *Placer) without(claim string, h *held, missing []holding.Address, why 
 		return why
 	}
 	if len(missing) != len(h.missing) && len(missing) > 0 {
-		pl.Log.Warn("some VIPs of the resource group cannot be added on this host: it holds the rest of them", "claim", claim, "err", why)
+		pl.Log.Warn("some VIPs of the resource group cannot be added on this host; this node holds the remaining ones",
+			"claim", claim, "err", why)
 	}
 	h.missing = missing
 	return nil
@@ -262,7 +263,8 @@ func (pl *Placer) extend(a holding.Address, lifetime time.Duration) error {
 	if lifetime > 0 {
 		err := pl.Kernel.Add(a, lifetime)
 		if other, ok := errors.AsType[*vip.ScopeError](err); ok {
-			pl.Log.Warn("the address gets the scope of the others in its subnet, because the kernel wants it so", "address", a.String(), "scope", other.Scope)
+			pl.Log.Warn("the VIP gets the same scope as the other addresses in its subnet, because the kernel requires that",
+				"address", a.String(), "scope", other.Scope)
 			pl.places.scope(a, other.Scope)
 			a.Scope = other.Scope
 			err = pl.Kernel.Add(a, lifetime)

@@ -191,9 +191,9 @@ func TestManyAddressesBeat(t *testing.T) {
 // reported once.
 func TestWhatOthersChange(t *testing.T) {
 	for _, c := range []struct{ name, act, found string }{
-		{"taken off", "ip address delete 10.9.0.100/24 dev veth0", "it was gone"},
-		{"made to last for ever", "ip address change 10.9.0.100/24 dev veth0 valid_lft forever preferred_lft forever", "no lifetime"},
-		{"added with another length", "ip address add 10.9.0.100/32 dev veth0", "it was there as 10.9.0.100/32"},
+		{"taken off", "ip address delete 10.9.0.100/24 dev veth0", "the address had been removed"},
+		{"made to last for ever", "ip address change 10.9.0.100/24 dev veth0 valid_lft forever preferred_lft forever", "lost its lifetime"},
+		{"added with another length", "ip address add 10.9.0.100/32 dev veth0", "the address had been changed to 10.9.0.100/32"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := newHost(t, false, "10.9.0.100/24", "10.9.0.101/24 veth0:b")

@@ -117,7 +117,8 @@ func (p *places) replace(next map[holding.Place]*placed, of map[string][]holding
 			inherited := slices.Contains(p.inherited, holding.Address{Prefix: e.Prefix, Interface: e.Interface})
 			if before := p.all[place]; inherited || before != nil && before.host == e.Prefix || holding.OfHost(e, now.want, now.owner, there) {
 				now.host, now.there = e.Prefix, true
-				p.log.Warn("an address of the configuration is this host's own: solovip neither adds nor removes it", "claim", now.claim, "address", e.String())
+				p.log.Warn("a configured VIP is one of this host's own addresses: solovip neither adds nor removes it",
+					"claim", now.claim, "address", e.String())
 			}
 		}
 	}
@@ -247,8 +248,8 @@ func (pl *Placer) Conflict(instance string) string {
 	defer p.mu.Unlock()
 	for _, a := range p.of[instance] {
 		if at := p.all[a.Place()]; at != nil && at.host.IsValid() && !at.there {
-			return fmt.Sprintf("the host has lost %v, its own address: "+
-				"add it again, or run `solovip reload` if it is not the host's any more", a)
+			return fmt.Sprintf("the host has lost its own address %v: add the address again, or run `solovip reload` if it no "+
+				"longer belongs to this host", a)
 		}
 	}
 	return ""

@@ -67,7 +67,7 @@ type kept struct {
 }
 
 // errComing is why a route is missing that needs one of the coming addresses.
-var errComing = errors.New("it needs a virtual address that is not on this host yet")
+var errComing = errors.New("the route needs a VIP that is not on this host yet")
 
 // needsComing reports whether the route has one of the coming addresses as source, or a gateway in the subnet of one.
 func (h *kept) needsComing(r holding.Route) bool {
@@ -254,7 +254,8 @@ func (k *Keeper) Drop(claim string) {
 	k.count(h.Extras, -1)
 	k.remove(claim, h, h.Extras)
 	if err := k.Record(claim, holding.Extras{}); err != nil {
-		k.Log.Warn("the file in the run directory cannot be updated: it still lists routes that are removed", "err", err)
+		k.Log.Warn("cannot update the record of virtual routes in the run directory: it still lists routes that have been removed",
+			"err", err)
 	}
 }
 
@@ -364,9 +365,9 @@ func (k *Keeper) put(claim string, h *kept, fresh, untried map[string]bool) {
 			delete(k.host, text)
 			delete(h.lost, text)
 			if missing && !errors.Is(why, errComing) {
-				k.Log.Info("a virtual route or rule has been added after all", "claim", claim, "what", text)
+				k.Log.Info("a virtual route or rule that failed earlier has now been added", "claim", claim, "what", text)
 			} else if !missing && !first {
-				k.Mended(claim, text+": it was gone")
+				k.Mended(claim, text+": it had been removed")
 			}
 		}
 	}
@@ -413,10 +414,11 @@ func (k *Keeper) makeWay(h *kept) {
 			continue
 		}
 		if err := k.kernel.putLast(a); err != nil {
-			k.Log.Warn("a static address cannot be moved behind the host's own address, so the kernel may use it as the source address", "address", a.String(), "err", err)
+			k.Log.Warn("a static address cannot be reordered to come after the host's own address, "+
+				"so the kernel may use it as the source address", "address", a.String(), "err", err)
 			continue
 		}
-		k.Mended(Host, a.String()+": it came before the host's own address, and the host spoke from it")
+		k.Mended(Host, a.String()+": the address was listed before the host's own address, so the host used it as its source address")
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // errThere means that the kernel has exactly this item already.
-var errThere = errors.New("it is there already")
+var errThere = errors.New("the address, route or rule already exists")
 
 // kernel adds and removes addresses, routes and rules.
 type kernel struct {
@@ -202,9 +202,9 @@ func explain(err error) error {
 	case errors.Is(err, unix.EEXIST):
 		return errThere
 	case errors.Is(err, unix.ENETUNREACH):
-		return fmt.Errorf("%w: its gateway is in none of this host's networks", err)
+		return fmt.Errorf("%w: the route's gateway is not in any of this host's subnets", err)
 	case errors.Is(err, unix.EINVAL):
-		return fmt.Errorf("%w: its source has to be an address of this host, and its gateway must not be one", err)
+		return fmt.Errorf("%w: the route's source must be an address of this host, and its gateway must not be", err)
 	case errors.Is(err, unix.EPERM):
 		return fmt.Errorf("%w: needs CAP_NET_ADMIN", err)
 	}

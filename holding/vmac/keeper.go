@@ -125,7 +125,8 @@ func (k *Keeper) Keep(want []holding.Link) {
 		}
 	}
 	if err := k.record(); err != nil {
-		k.Log.Warn("the file in the run directory cannot be updated: it still lists interfaces that are removed", "err", err)
+		k.Log.Warn("cannot update the record of interfaces in the run directory: it still lists interfaces that have been removed",
+			"err", err)
 	}
 	wait.Wake(k.needed)
 }

@@ -239,7 +239,7 @@ func TestForeignInterface(t *testing.T) {
 	if links := h.ip("-o link"); !strings.Contains(links, "vrrp.51") {
 		t.Errorf("there are\n%s", links)
 	}
-	if n := strings.Count(h.log.String(), "is there already"); n != 1 {
+	if n := strings.Count(h.log.String(), "already exists"); n != 1 {
 		t.Errorf("told %d times:\n%s", n, h.log.String())
 	}
 }

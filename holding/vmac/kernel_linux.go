@@ -34,13 +34,13 @@ func (k *Keeper) ensure(l holding.Link, local *linkLocals) (made bool, err error
 			return false, k.adjust(l, link, base, local)
 		}
 		if is.Name != l.Name {
-			k.Mended(l.Name, "it was renamed to "+is.Name)
+			k.Mended(l.Name, "the interface had been renamed to "+is.Name)
 		}
 		if err := k.kernel.LinkDel(link); err != nil {
 			return false, err
 		}
 	} else if at, was := k.made[l.Name]; was && at.base == base.Attrs().Index {
-		k.Mended(l.Name, "it was gone")
+		k.Mended(l.Name, "the interface had been removed")
 	}
 	k.Beat()
 	delete(k.made, l.Name)
@@ -71,12 +71,13 @@ func (k *Keeper) find(l holding.Link) (netlink.Link, error) {
 	case errors.As(err, new(netlink.LinkNotFoundError)):
 		return nil, nil //nolint:nilnil // as documented
 	case err == nil && !isOurs(link, l):
-		return nil, fmt.Errorf("%w, of type %s: remove it, or give use_vmac or use_ipvlan another name", errForeign, link.Type())
+		return nil, fmt.Errorf("%w (type %s): remove that interface, or set a different name in use_vmac or use_ipvlan",
+			errForeign, link.Type())
 	}
 	return link, err
 }
 
-var errForeign = errors.New("an interface of that name is there already")
+var errForeign = errors.New("an interface with this name already exists")
 
 // adjust gives an interface that exists its MAC, the MTU and the link-local addresses of its base, and sets it up.
 func (k *Keeper) adjust(l holding.Link, link, base netlink.Link, local *linkLocals) error {
@@ -99,13 +100,14 @@ func (k *Keeper) adjust(l holding.Link, link, base netlink.Link, local *linkLoca
 	if is.Flags&net.FlagUp == 0 {
 		err := k.kernel.LinkSetUp(link)
 		if errors.Is(err, unix.EADDRINUSE) {
-			err = fmt.Errorf("%w: another interface on %s has the MAC %s: `ip link` shows it; remove it", err, l.Base, l.MAC)
+			err = fmt.Errorf("%w: another interface on %s already has the MAC address %s: find it with `ip link`, and remove it",
+				err, l.Base, l.MAC)
 		}
 		if err != nil {
 			return err
 		}
 		if known && k.told[l.Name] == "" && base.Attrs().Flags&net.FlagUp != 0 {
-			k.Mended(l.Name, "it was down")
+			k.Mended(l.Name, "the interface had been set down")
 		}
 	}
 	if l.MAC != "" && l.IPv6 {
@@ -120,7 +122,8 @@ func (k *Keeper) makeIPVLAN(l holding.Link, base netlink.Link) (netlink.Link, er
 	attrs.Name, attrs.ParentIndex = l.Name, base.Attrs().Index
 	mode := netlink.IPVlanFlag(slices.Index(holding.IPVLANModes, l.IPVLAN)) // numbered as in linux/if_link.h
 	if err := k.kernel.LinkAdd(&netlink.IPVlan{LinkAttrs: attrs, Mode: netlink.IPVLAN_MODE_L2, Flag: mode}); err != nil {
-		return nil, fmt.Errorf("make an ipvlan on %s: %w: is the module ipvlan available, and does the interface carry no macvlan?", l.Base, err)
+		return nil, fmt.Errorf("create an ipvlan interface on %s: %w: check that the ipvlan module is available, and that the "+
+			"parent interface has no macvlan", l.Base, err)
 	}
 	link, err := k.kernel.LinkByName(l.Name)
 	if err != nil {
@@ -146,7 +149,8 @@ func (k *Keeper) make(l holding.Link, base netlink.Link) (netlink.Link, error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.ParentIndex, attrs.HardwareAddr = l.Name, base.Attrs().Index, mac
 	if err := k.kernel.LinkAdd(&netlink.Macvlan{LinkAttrs: attrs, Mode: netlink.MACVLAN_MODE_PRIVATE}); err != nil {
-		return nil, fmt.Errorf("make a macvlan on %s: %w: is the module macvlan available, and does the interface carry no ipvlan?", l.Base, err)
+		return nil, fmt.Errorf("create a macvlan interface on %s: %w: check that the macvlan module is available, and that the "+
+			"parent interface has no ipvlan", l.Base, err)
 	}
 	return k.kernel.LinkByName(l.Name)
 }
@@ -229,7 +233,7 @@ func (k *Keeper) lendLinkLocals(link, base netlink.Link, local *linkLocals) erro
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("give it the link-local address of %s: %w", base.Attrs().Name, err)
+		return fmt.Errorf("copy the link-local address of %s to the virtual router's interface: %w", base.Attrs().Name, err)
 	}
 	return nil
 }

@@ -123,13 +123,13 @@ func (k *Keeper) audit() {
 		case l.MAC != "":
 			k.auditSettings(l.Name, at.index, map[string]int{"arp_ignore": 1})
 			if max(everywhere, setting(l.Name, "rp_filter")) == strictPath && k.set(l.Name, at.index, map[int]int{rpFilter: loosePath}) == nil {
-				k.Mended(l.Name, "its rp_filter was strict")
+				k.Mended(l.Name, "rp_filter was set to strict on the interface")
 			}
 			if l.IPv4 && max(everywhere, setting(l.Name, "rp_filter")) > 0 {
 				_ = k.letHear(l.Name, at.index) // the next audit tries again
 			}
 			if setting(l.Name, "arp_filter") != 0 && k.set(l.Name, at.index, map[int]int{arpFilter: 0}) == nil {
-				k.Mended(l.Name, "its arp_filter was on")
+				k.Mended(l.Name, "arp_filter was turned on for the interface")
 			}
 			if !bases[l.Base] {
 				bases[l.Base] = true

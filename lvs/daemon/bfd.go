@@ -77,7 +77,7 @@ func (s *sessions) follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		if client, err := control.Dial(s.daemon.opt.RunDir); err == nil {
 			err = client.WatchRoles(ctx, func(r status.Roles) error { s.hear(r.BFD); return nil })
-			s.daemon.log.Debug("lost the connection to the worker for VRRP, which reports BFD sessions", "err", err)
+			s.daemon.log.Debug("lost the connection to solovip's VRRP process, which reports the state of BFD sessions", "err", err)
 		}
 		wait.Pause(ctx, tryAgain)
 	}

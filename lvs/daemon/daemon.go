@@ -142,7 +142,7 @@ func Run(ctx context.Context, opt Options) error {
 	})
 	err = lanes.Wait(d.work, ended, endWithin)
 	if errors.Is(err, lanes.ErrHangs) {
-		d.log.Error("this process exits, although a part of its work still hangs", "err", err)
+		d.log.Error("this process is exiting, although some of its tasks are still hanging", "err", err)
 		err = nil
 	}
 	return errors.Join(err, end)
@@ -171,7 +171,7 @@ func (d *daemon) firstPlan(ctx context.Context) (ready bool, err error) {
 				rested = time.After(readAgain)
 			}
 			d.opt.Started()
-			d.log.Error("checks and balancing wait for a configuration without errors", "err", l.Err)
+			d.log.Error("health checks and load balancing will not start until the configuration loads without errors", "err", l.Err)
 		case <-d.opt.Reload:
 			d.plans.Ask()
 		case <-beat.C:

@@ -39,7 +39,7 @@ func TestErrorsConcernWhoBalances(t *testing.T) {
 			go func() {
 				ended <- Run(ctx, Options{File: file, RunDir: dir, StateDir: dir, Logger: log.Logger(), Beat: func() {}, Started: func() { started.Store(true) }})
 			}()
-			told := func() bool { return strings.Contains(log.String(), "checks and balancing wait") }
+			told := func() bool { return strings.Contains(log.String(), "load balancing will not start") }
 			look := time.NewTicker(5 * time.Millisecond)
 			defer look.Stop()
 			for !told() {

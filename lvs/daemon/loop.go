@@ -63,11 +63,11 @@ func (d *daemon) loop(ctx context.Context) error {
 				return errors.Join(d.stop(beat.C), ErrRest)
 			}
 		case <-d.opt.Leave:
-			d.log.Info("checks stopped; the table of IPVS stays as it is for the next worker")
+			d.log.Info("health checks stopped; the IPVS table is left unchanged for the next solovip process")
 			return nil
 		case <-ctx.Done():
 			if d.opt.KeepTable {
-				d.log.Info("stopped; the table of IPVS stays as it is")
+				d.log.Info("stopped; the IPVS table is left unchanged")
 				return nil
 			}
 			return d.stop(beat.C)
@@ -252,7 +252,7 @@ func (d *daemon) stop(beat <-chan time.Time) error {
 			d.beat()
 		case ev := <-d.events:
 			if applied, ok := ev.(lvs.Applied); ok && applied.Err != "" {
-				d.log.Error("the table of IPVS could not be cleared", "err", applied.Err)
+				d.log.Error("the IPVS table could not be cleared", "err", applied.Err)
 			}
 		case op := <-d.operations:
 			op.reply <- response{err: errStopping}
@@ -265,10 +265,10 @@ func (d *daemon) stop(beat <-chan time.Time) error {
 }
 
 var (
-	errStopping  = errors.New("it is stopping")
-	errNoChecks  = errors.New("the checks have ended by themselves")
-	errTooMany   = errors.New("too many steps wait for a kernel that does not answer")
-	errDiskHangs = errors.New("too much waits for a disk that does not answer")
+	errStopping  = errors.New("the process that manages the virtual servers is stopping")
+	errNoChecks  = errors.New("the health checks have stopped unexpectedly")
+	errTooMany   = errors.New("too many IPVS changes are queued, because the kernel is not responding")
+	errDiskHangs = errors.New("too many writes are queued, because the disk is not responding")
 )
 
 // scriptLimit is how long the next script waits for one.
@@ -308,7 +308,7 @@ func (d *daemon) notify(a lvs.Notify) {
 			d.log.Warn("script of a virtual server failed", append(about, "err", err)...)
 		}
 	}) {
-		d.log.Error("script of a virtual server skipped: too many are waiting", about...)
+		d.log.Error("notify script of a virtual server skipped: too many scripts are already queued", about...)
 	}
 }
 

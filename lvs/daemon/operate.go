@@ -32,13 +32,13 @@ func (d *daemon) operate(ctx context.Context, said control.OperateRequest) (stri
 	select {
 	case d.operations <- op:
 	case <-ctx.Done():
-		return "", fmt.Errorf("the worker does not accept commands: %w", context.Cause(ctx))
+		return "", fmt.Errorf("the process that manages the virtual servers is not accepting commands: %w", context.Cause(ctx))
 	}
 	select {
 	case r := <-op.reply:
 		return r.text, r.err
 	case <-ctx.Done():
-		return "", fmt.Errorf("there is no answer: %w", context.Cause(ctx))
+		return "", fmt.Errorf("the process that manages the virtual servers did not answer: %w", context.Cause(ctx))
 	case <-d.workCtx.Done():
 		return "", errStopping
 	}
@@ -102,7 +102,8 @@ func readOverrides(dir string) ([]lvs.StoredOverride, error) {
 		return nil, err
 	case err != nil:
 		aside, asideErr := durable.SetAside(overridesFile(dir))
-		return nil, errors.Join(fmt.Errorf("the stored overrides of real servers are damaged, and kept as %s: %w: set them again with `solovip lvs`", aside, err), asideErr)
+		return nil, errors.Join(fmt.Errorf("the file with the manual overrides of real servers is damaged, and has been moved to "+
+			"%s: %w: set the overrides again with `solovip lvs`", aside, err), asideErr)
 	}
 	return all, nil
 }

@@ -29,7 +29,8 @@ func (d *daemon) followAddresses() {
 	d.knowsAddresses = true
 	here := addresses{}
 	if err := here.list(d.step); err != nil {
-		d.log.Warn("the addresses of this host cannot be read: the checks of virtual servers with ha_suspend stay suspended until they can", "err", err)
+		d.log.Warn("the addresses of this host cannot be read: until that works again, the checks of virtual servers with "+
+			"ha_suspend stay suspended", "err", err)
 	}
 	d.work.Go(func() error {
 		for d.workCtx.Err() == nil {
@@ -65,7 +66,7 @@ func (here addresses) list(tell func(lvs.Event)) error {
 	return nil
 }
 
-var errLost = errors.New("the kernel's notifications have ended")
+var errLost = errors.New("the kernel has stopped sending notifications of address changes")
 
 // watch lists all addresses after each change, until ctx ends. The change itself would not do, because the same address may be on
 // two interfaces.
@@ -144,7 +145,8 @@ func (d *daemon) follow(ctx context.Context, name string) {
 				tell(slices.Contains(r.Masters, name))
 				return nil
 			})
-			d.log.Debug("lost the connection to the worker for VRRP, which reports the state of the instance", "instance", name, "err", err)
+			d.log.Debug("lost the connection to solovip's VRRP process, which reports the state of the instance",
+				"instance", name, "err", err)
 		}
 		tell(false)
 		wait.Pause(ctx, tryAgain)

@@ -132,13 +132,13 @@ var prepared = sync.OnceValue(func() <-chan struct{} { //nolint:gochecknoglobals
 
 // prepare waits until moby/ipvs has been initialised.
 func prepare(ctx context.Context) error {
-	ctx, cancel := wait.Limit{Name: "the time to load it", Time: loadLimit}.Within(ctx)
+	ctx, cancel := wait.Limit{Name: "the time limit for loading the module", Time: loadLimit}.Within(ctx)
 	defer cancel()
 	select {
 	case <-prepared():
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("modprobe ip_vs does not end: %w", context.Cause(ctx))
+		return fmt.Errorf("modprobe ip_vs did not finish: %w", context.Cause(ctx))
 	}
 }
 

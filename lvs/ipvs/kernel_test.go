@@ -249,7 +249,7 @@ func TestVMErrors(t *testing.T) {
 			lvs.AddDestination{Key: good, Destination: dest},
 			lvs.DeleteService{Key: lvs.ServiceKey{FWMark: 99}},
 		})
-		if !errors.Is(err, syscall.ENOENT) || strings.Contains(err.Error(), "destination") || !strings.Contains(err.Error(), "nosuch") {
+		if !errors.Is(err, syscall.ENOENT) || strings.Contains(err.Error(), "real server") || !strings.Contains(err.Error(), "nosuch") {
 			t.Errorf("error: %v", err)
 		}
 		state, err := c.Read()
@@ -273,7 +273,7 @@ func TestVMManySteps(t *testing.T) {
 		for i := range manySteps {
 			steps = append(steps, lvs.AddDestination{Key: bad, Destination: dest(1 + i/2)}, lvs.AddDestination{Key: good, Destination: dest(1 + i)})
 		}
-		if err := c.Apply(steps); !errors.Is(err, syscall.EEXIST) || strings.Count(err.Error(), "add destination") != 1 {
+		if err := c.Apply(steps); !errors.Is(err, syscall.EEXIST) || strings.Count(err.Error(), "add real server") != 1 {
 			t.Errorf("error: %v", err)
 		}
 		state, err := c.Read()

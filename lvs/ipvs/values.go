@@ -88,7 +88,7 @@ func fromService(m *moby.Service) (k lvs.ServiceKey, s lvs.Service, err error) {
 func addrPort(ip net.IP, port uint16) (netip.AddrPort, error) {
 	a, ok := netip.AddrFromSlice(ip)
 	if !ok {
-		return netip.AddrPort{}, fmt.Errorf("an address of %d bytes", len(ip))
+		return netip.AddrPort{}, fmt.Errorf("the kernel returned an IP address with an invalid length of %d bytes", len(ip))
 	}
 	return netip.AddrPortFrom(a, port), nil
 }

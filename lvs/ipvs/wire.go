@@ -297,7 +297,7 @@ func getDaemon(a attributes) (lvs.Role, lvs.Daemon, error) {
 	}
 	state := a.number(daemonState)
 	if state != 1 && state != 2 {
-		return 0, out, fmt.Errorf("sync daemon in state %d", state)
+		return 0, out, fmt.Errorf("the kernel reports an IPVS sync daemon in the unknown state %d", state)
 	}
 	return lvs.Role(state - 1), out, nil
 }

@@ -78,25 +78,25 @@ func (c Config) withDefaults() (Config, error) {
 	c.TTL = cmp.Or(c.TTL, originTTL)
 	switch {
 	case c.VRID == 0:
-		return c, errors.New("virtual_router_id is missing: 1 to 255")
+		return c, errors.New("virtual_router_id is missing: set it to a number from 1 to 255")
 	case c.TTL < 0 || c.TTL > originTTL:
-		return c, fmt.Errorf("ttl %d is out of range: 1 to %d", c.TTL, originTTL)
+		return c, fmt.Errorf("ttl %d is out of range: it must be between 1 and %d", c.TTL, originTTL)
 	case !c.Group.IsMulticast():
-		return c, fmt.Errorf("%s is not a multicast group: 224.0.0.18 and ff02::12 are VRRP's", c.Group)
+		return c, fmt.Errorf("%s is not a multicast group: VRRP normally uses 224.0.0.18 or ff02::12", c.Group)
 	case c.Source.IsValid() && c.Source.Is6() != c.is6():
-		return c, fmt.Errorf("source address %s is not of the family of %s", c.Source, c.destinations()[0])
+		return c, fmt.Errorf("source address %s does not have the same IP version as the destination %s", c.Source, c.destinations()[0])
 	case c.is6() && len(c.AHKey) > 0:
 		return c, errors.New("auth_type AH is for IPv4")
 	case c.is6() && c.Interface == "" && c.Peers[0].IsLinkLocalUnicast():
-		return c, errors.New("a link-local peer needs an interface")
+		return c, errors.New("a link-local unicast_peer requires the instance to have an interface")
 	case c.Interface == "" && len(c.Peers) == 0:
-		return c, errors.New("multicast needs an interface")
+		return c, errors.New("multicast adverts require the instance to have an interface")
 	case c.Interface == "" && !c.Source.IsValid():
 		return c, errors.New("unicast needs unicast_src_ip or an interface")
 	}
 	odd := func(peer netip.Addr) bool { return !peer.IsValid() || peer.Is6() != c.is6() || peer.IsMulticast() }
 	if at := slices.IndexFunc(c.Peers, odd); at >= 0 {
-		return c, fmt.Errorf("peer %s is not a unicast address of the family of the others", c.Peers[at])
+		return c, fmt.Errorf("unicast_peer %s must be a unicast address with the same IP version as the other peers", c.Peers[at])
 	}
 	return c, nil
 }

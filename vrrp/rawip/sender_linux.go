@@ -189,7 +189,8 @@ func (s *Sender) Stands() error {
 	case !slices.Contains(sources, s.config.Source):
 		return fmt.Errorf("interface %s has lost the address %s: %w", s.config.Interface, s.config.Source, ErrInterface)
 	case config.remembers() && sources[0] != s.config.Source:
-		return fmt.Errorf("interface %s has the address %s, for which %s stood in: %w", s.config.Interface, sources[0], s.config.Source, ErrInterface)
+		return fmt.Errorf("interface %s now has the preferred source address %s, so adverts will no longer be sent from %s: %w",
+			s.config.Interface, sources[0], s.config.Source, ErrInterface)
 	}
 	return nil
 }
@@ -237,7 +238,7 @@ func (s *Sender) Destinations() []netip.Addr { return s.destinations }
 // lacks the source address.
 func (s *Sender) Send(payload []byte, dst netip.Addr) error {
 	if dst.Is6() != s.config.is6() || !dst.IsValid() {
-		return fmt.Errorf("send advert to %s: not of the family of %s", dst, s.config.Source)
+		return fmt.Errorf("cannot send an advert to %s: its IP version differs from that of the source address %s", dst, s.config.Source)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -250,7 +251,7 @@ func (s *Sender) Send(payload []byte, dst netip.Addr) error {
 	switch {
 	case sent == nil:
 	case errors.Is(sent, unix.EPERM): // sending needs no capability, so this is a firewall
-		sent = fmt.Errorf("%w: a firewall rule of this host drops it", sent)
+		sent = fmt.Errorf("%w: a firewall rule on this host drops the advert", sent)
 	case errors.Is(sent, unix.EINVAL) && dst.Is6(): // IPv6 returns this if there is no route, unlike IPv4
 		sent = fmt.Errorf("%w: the source address is not on this host: %w", sent, ErrInterface)
 	default:
@@ -275,7 +276,7 @@ func (s *Sender) Orphan() error {
 	}
 	err := descriptor.UseRaw(s.out, func(fd int) error { return unix.SetsockoptInt(fd, level, option, 1) })
 	if err != nil {
-		return fmt.Errorf("allow sending from an address that is gone: %w", err)
+		return fmt.Errorf("allow sending adverts from a source address that has been removed: %w", err)
 	}
 	return nil
 }

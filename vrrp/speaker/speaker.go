@@ -333,7 +333,8 @@ func (h *hearing) hear(dg rawip.Datagram) {
 		return
 	}
 	if ttl, is := s.Near[dg.Source]; s.Near != nil && (!is || dg.TTL < ttl.Least || dg.TTL > ttl.Most) {
-		s.Log.Debug("advert dropped: it is not from a unicast_peer, or it comes from too far away", "from", dg.Source, "ttl", dg.TTL)
+		s.Log.Debug("advert dropped: it is not from a unicast_peer, or its TTL is outside the range allowed for that peer",
+			"from", dg.Source, "ttl", dg.TTL)
 		return
 	}
 	p, err := h.parse(dg)

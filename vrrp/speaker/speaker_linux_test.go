@@ -354,7 +354,7 @@ func TestFirewallDropsAdverts(t *testing.T) {
 			t.Fatal("the rule drops nothing")
 		}
 	}
-	if why := near.Unsent(); why == nil || why.Error() != "operation not permitted: a firewall rule of this host drops it" {
+	if why := near.Unsent(); why == nil || why.Error() != "operation not permitted: a firewall rule on this host drops the advert" {
 		t.Errorf("the cause is %v", why)
 	}
 	cable.Run(t, "nft", "delete table ip t")

@@ -14,7 +14,7 @@ import (
 )
 
 // ErrIPv6Off says that an interface accepts no IPv6 addresses, because IPv6 is disabled there.
-var ErrIPv6Off = errors.New("IPv6 is disabled there: see sysctl net.ipv6.conf")
+var ErrIPv6Off = errors.New("IPv6 is disabled on the interface: see sysctl net.ipv6.conf")
 
 // routeMetric is the metric of the route to the subnet of an IPv6 address, or of an IPv4 address on a virtual MAC. The kernel adds
 // and removes that route with the address. The metric is greater than those that the kernel (256), `ip route` and systemd-networkd

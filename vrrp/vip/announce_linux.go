@@ -84,14 +84,14 @@ const probeInterval = 200 * time.Millisecond
 func (k *Kernel) Ask(iface string, addr netip.Addr) error {
 	link, err := k.link(iface)
 	if err != nil {
-		return fmt.Errorf("ask who has %s: %w", addr, err)
+		return fmt.Errorf("send an ARP or neighbour discovery request for %s: %w", addr, err)
 	}
 	mac, speaksARP := macOf(link)
 	if !speaksARP {
 		return nil
 	}
 	if err := k.send(link, questionAbout(mac, addr)); err != nil {
-		return fmt.Errorf("ask who has %s on %s: %w", addr, iface, err)
+		return fmt.Errorf("send an ARP or neighbour discovery request for %s on %s: %w", addr, iface, err)
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func (a arp) marshal() []byte {
 // parseARP parses an ARP frame without its Ethernet header. It ignores extra bytes at the end, which are padding.
 func parseARP(b []byte) (arp, error) {
 	if len(b) < arpSize {
-		return arp{}, fmt.Errorf("arp packet of %d bytes, want %d", len(b), arpSize)
+		return arp{}, fmt.Errorf("the ARP packet is too short: %d bytes instead of %d", len(b), arpSize)
 	}
 	if binary.BigEndian.Uint16(b) != arpHardware || binary.BigEndian.Uint16(b[2:]) != arpProtocol ||
 		b[4] != arpHardwareSize || b[5] != arpProtocolSize {

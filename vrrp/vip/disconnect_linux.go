@@ -39,12 +39,12 @@ const askEvery = 2 * time.Millisecond
 func DisconnectWhile(addrs []netip.Addr, goOn func() bool) (int, error) {
 	conn, err := netlink.Dial(unix.NETLINK_SOCK_DIAG, nil)
 	if err != nil {
-		return 0, fmt.Errorf("look for connections: %w", err)
+		return 0, fmt.Errorf("list the connections to the VIP: %w", err)
 	}
 	defer conn.Close()
 	list, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
 	if err != nil {
-		return 0, fmt.Errorf("look for connections: %w", err)
+		return 0, fmt.Errorf("list the connections to the VIP: %w", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -63,7 +63,7 @@ func DisconnectWhile(addrs []netip.Addr, goOn func() bool) (int, error) {
 			}
 		case err := <-listed:
 			if err != nil {
-				err = fmt.Errorf("look for connections: %w", err)
+				err = fmt.Errorf("list the connections to the VIP: %w", err)
 			}
 			return ended, err
 		case c := <-found:

@@ -31,7 +31,8 @@ func Port(iface string) (index int, err error) {
 		return on.Index, nil
 	}
 	by := master.Attrs().Name
-	return 0, fmt.Errorf("interface %s is a port of %s, which receives everything that arrives there: use %s, or take %s out of it: %w",
+	return 0, fmt.Errorf("interface %s is a port of %s, which receives all of the port's traffic: use %s as the interface, "+
+		"or detach %s from it: %w",
 		iface, by, by, iface, ErrInterface)
 }
 
@@ -72,8 +73,8 @@ func Own(iface string, six, far bool, virtual func(netip.Addr) bool) ([]netip.Ad
 		}
 	}
 	if len(own) == 0 {
-		return nil, fmt.Errorf("interface %s has no %s address of its own: "+
-			"give it one with ip address add ADDRESS/LENGTH dev %s: %w", iface, name, iface, ErrInterface)
+		return nil, fmt.Errorf("interface %s has no %s address of its own: add one with `ip address add ADDRESS/LENGTH dev %s`: %w",
+			iface, name, iface, ErrInterface)
 	}
 	return own, nil
 }
@@ -87,7 +88,7 @@ func Lent(iface string, own []netip.Addr) ([]netip.Addr, error) {
 		return nil, linkError(iface, err)
 	}
 	if link.Attrs().Flags&net.FlagUp == 0 {
-		return nil, fmt.Errorf("interface %s is down: the log says why it cannot be set up: %w", iface, ErrInterface)
+		return nil, fmt.Errorf("interface %s is down (the log says why it cannot be brought up): %w", iface, ErrInterface)
 	}
 	first := own[0]
 	if !first.Is6() || !first.IsLinkLocalUnicast() {
@@ -98,7 +99,7 @@ func Lent(iface string, own []netip.Addr) ([]netip.Addr, error) {
 		return nil, err
 	}
 	if own = slices.DeleteFunc(own, func(a netip.Addr) bool { return !slices.Contains(there, a) }); len(own) == 0 {
-		return nil, fmt.Errorf("interface %s does not have the address %v yet: the log says why: %w", iface, first, ErrInterface)
+		return nil, fmt.Errorf("interface %s does not have the address %v yet (the log says why): %w", iface, first, ErrInterface)
 	}
 	return own, nil
 }

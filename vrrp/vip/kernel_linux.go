@@ -355,7 +355,7 @@ func linkError(iface string, err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &missing):
-		return fmt.Errorf("interface %s does not exist: see ip link for those that do: %w", iface, ErrInterface)
+		return fmt.Errorf("interface %s does not exist (`ip link` lists the existing interfaces): %w", iface, ErrInterface)
 	default:
 		return fmt.Errorf("look up interface %s: %w", iface, err)
 	}

@@ -96,11 +96,11 @@ func (n neighbour) option() byte {
 // to reject (RFC 4861 section 7.1), and ignores padding at the end.
 func parseND(b []byte) (neighbour, error) {
 	if len(b) < ip6Header+ndBody || b[0]>>4 != 6 || b[6] != icmpv6 {
-		return neighbour{}, fmt.Errorf("packet of %d bytes: no ICMPv6 over IPv6", len(b))
+		return neighbour{}, fmt.Errorf("the packet (%d bytes) is too short, or is not an ICMPv6 packet", len(b))
 	}
 	size := ip6Header + int(binary.BigEndian.Uint16(b[4:]))
 	if size < ip6Header+ndBody || size > len(b) {
-		return neighbour{}, fmt.Errorf("packet of %d bytes says that it has %d", len(b), size)
+		return neighbour{}, fmt.Errorf("the packet is %d bytes long, but its header gives an invalid length of %d", len(b), size)
 	}
 	b = b[:size]
 	n := neighbour{
@@ -110,9 +110,9 @@ func parseND(b []byte) (neighbour, error) {
 	}
 	switch {
 	case n.kind != ndSolicit && n.kind != ndAdvertise, b[ip6Header+1] != 0:
-		return neighbour{}, fmt.Errorf("icmpv6 type %d, code %d: not neighbour discovery", b[ip6Header], b[ip6Header+1])
+		return neighbour{}, fmt.Errorf("ICMPv6 type %d, code %d is not a neighbour discovery message", b[ip6Header], b[ip6Header+1])
 	case b[7] != ndHopLimit:
-		return neighbour{}, fmt.Errorf("hop limit %d: it came through a router", b[7])
+		return neighbour{}, fmt.Errorf("the neighbour discovery packet has hop limit %d, so it came through a router", b[7])
 	case sumICMPv6(b) != 0xffff:
 		return neighbour{}, fmt.Errorf("wrong checksum %#04x", binary.BigEndian.Uint16(b[ip6Header+2:]))
 	}
@@ -122,7 +122,8 @@ func parseND(b []byte) (neighbour, error) {
 			size = int(options[1]) * ndOption
 		}
 		if size == 0 || size > len(options) {
-			return neighbour{}, fmt.Errorf("an option of %d bytes where %d are left", size, len(options))
+			return neighbour{}, fmt.Errorf("a neighbour discovery option has an invalid length of %d bytes, "+
+				"with %d bytes left in the packet", size, len(options))
 		}
 		if options[0] == n.option() && size == ndOption {
 			n.mac = MAC(options[2:ndOption])

@@ -133,7 +133,7 @@ func conflictFilter(addrs []netip.Addr) ([]bpf.RawInstruction, error) {
 	}
 	for _, addr := range addrs {
 		if addr.Is6() != addrs[0].Is6() || !addr.IsValid() {
-			return nil, fmt.Errorf("%s is not of the family of %s", addr, addrs[0])
+			return nil, fmt.Errorf("%s does not have the same IP version as %s", addr, addrs[0])
 		}
 		b := addr.AsSlice()
 		program = append(program,

@@ -21,7 +21,9 @@ type ScopeError struct {
 }
 
 // Error names the scope of the others.
-func (e *ScopeError) Error() string { return "the other addresses of its subnet have scope " + e.Scope }
+func (e *ScopeError) Error() string {
+	return "the other addresses in the VIP's subnet have scope " + e.Scope
+}
 
 // Address is a virtual address as the kernel should have it.
 type Address = holding.Address
@@ -38,7 +40,7 @@ const Forever time.Duration = math.MaxInt64 - 1
 // below it. 0 means for ever. Lifetimes above 68 years are cut.
 func validSeconds(lifetime time.Duration) (int, error) {
 	if lifetime < 0 {
-		return 0, fmt.Errorf("lifetime %s is over already", lifetime)
+		return 0, fmt.Errorf("the lifetime of the address (%s) has already expired", lifetime)
 	}
 	if lifetime == Forever {
 		return 0, nil

@@ -136,10 +136,10 @@ func (l *line) hangUp() {
 // The caller has to close the Client.
 func New(cfg Config) (*Client, error) {
 	if cfg.Cluster == "" || cfg.Timeout <= 0 || cfg.Logger == nil {
-		return nil, errors.New("witness client: cluster, timeout and logger are needed")
+		return nil, errors.New("witness client: the cluster name, a timeout and a logger are required")
 	}
 	if len(cfg.Endpoints) == 0 {
-		return nil, errors.New("witness: no endpoints")
+		return nil, errors.New("witness: no endpoints are configured")
 	}
 	tlsConfig, err := loadTLS(cfg)
 	if err != nil {
@@ -187,10 +187,10 @@ func dial(rawURL string, tlsConfig *tls.Config, timeout time.Duration, l *line) 
 		return nil, fmt.Errorf("witness endpoint %q: %w", rawURL, err)
 	}
 	if u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("witness endpoint %q: want http:// or https://", rawURL)
+		return nil, fmt.Errorf("witness endpoint %q must begin with http:// or https://", rawURL)
 	}
 	if host, port, err := net.SplitHostPort(u.Host); err != nil || host == "" || port == "" {
-		return nil, fmt.Errorf("witness endpoint %q: want a host and a port, as in https://10.0.0.13:2379", rawURL)
+		return nil, fmt.Errorf("witness endpoint %q must include a host and a port, as in https://10.0.0.13:2379", rawURL)
 	}
 	if u.Scheme == "http" {
 		tlsConfig = nil
@@ -231,14 +231,14 @@ func loadTLS(cfg Config) (*tls.Config, error) {
 		}
 		t.RootCAs = x509.NewCertPool()
 		if !t.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("read ca_file %s: no certificate in it: it must hold PEM text", cfg.CAFile)
+			return nil, fmt.Errorf("ca_file %s contains no certificate in PEM format", cfg.CAFile)
 		}
 	}
 	if cfg.CertFile == "" && cfg.KeyFile == "" {
 		return t, nil
 	}
 	if cfg.CertFile == "" || cfg.KeyFile == "" {
-		return nil, errors.New("witness: cert_file and cert_key_file go together: give both or neither")
+		return nil, errors.New("witness: set both cert_file and cert_key_file, or neither")
 	}
 	own := recent.New(func() (*tls.Certificate, error) {
 		pair, err := tls.LoadX509KeyPair(cfg.CertFile, cfg.KeyFile)

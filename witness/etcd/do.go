@@ -51,7 +51,8 @@ func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error
 		resp, sent, err := send(ctx, e, req)
 		if err == nil && !s.Writes() && c.migration.due(resp.Header.GetClusterId()) {
 			if err := c.migration.run(ctx, e.client); err != nil {
-				return witness.Outcome{}, fmt.Errorf("witness %s: migrate its records: %w (%w)", e.url, namedDeadline(err, time.Since(start)), ErrRefused)
+				return witness.Outcome{}, fmt.Errorf("witness %s: migrate the records to the current format: %w (%w)",
+					e.url, namedDeadline(err, time.Since(start)), ErrRefused)
 			}
 			return c.Do(ctx, s)
 		}
@@ -120,7 +121,7 @@ func (c *Client) connect(ctx context.Context, e endpoint, tried int) {
 func send(ctx context.Context, e endpoint, req *pb.TxnRequest) (resp *pb.TxnResponse, sent bool, err error) {
 	conn := e.client.ActiveConnection()
 	if conn.GetState() == connectivity.Connecting {
-		return nil, false, status.Error(codes.Unavailable, "no answer to connecting")
+		return nil, false, status.Error(codes.Unavailable, "the connection attempt got no answer")
 	}
 	var to peer.Peer // set only if there was a connection to send on
 	resp, err = pb.NewKVClient(conn).Txn(ctx, req, grpc.Peer(&to), grpc.WaitForReady(false))
@@ -174,7 +175,8 @@ func (c *Client) request(s witness.Swap) *pb.TxnRequest {
 // outcome converts the answer.
 func (c *Client) outcome(resp *pb.TxnResponse) (witness.Outcome, error) {
 	if len(resp.Responses) == 0 || resp.Responses[len(resp.Responses)-1].GetResponseRange() == nil {
-		return witness.Outcome{}, fmt.Errorf("witness answered without the records (%d parts): this is not an etcd that solovip supports", len(resp.Responses))
+		return witness.Outcome{}, fmt.Errorf("the witness's answer (%d parts) does not contain the requested records: the server "+
+			"is not an etcd that solovip supports", len(resp.Responses))
 	}
 	out := witness.Outcome{Done: resp.Succeeded, Observation: witness.Observation{
 		ClusterID: resp.Header.GetClusterId() ^ c.id, Revision: resp.Header.GetRevision(), Term: resp.Header.GetRaftTerm(), Complete: true,
@@ -277,8 +279,10 @@ func (c *Client) complain(key string, err error, bad map[string]bool) {
 	switch {
 	case known:
 	case format.Refused(err):
-		c.log.Error("the witness stores data that a newer release wrote: this node takes no part in the resource group or cluster that the key names", "key", key, "err", err)
+		c.log.Error("a record on the witness was written by a newer release of solovip: this node cannot take part in the resource "+
+			"group or cluster that is named in the key", "key", key, "err", err)
 	default:
-		c.log.Error("the witness has an unreadable record: the resource group or node in it cannot take part until the record is deleted", "key", key, "err", err)
+		c.log.Error("a record on the witness is unreadable: the resource group or node that is named in the key cannot take part "+
+			"until the record is deleted", "key", key, "err", err)
 	}
 }

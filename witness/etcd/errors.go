@@ -22,7 +22,7 @@ import (
 
 // ErrRefused means that a transaction has not taken effect and will not: it was not sent, or etcd rejected it
 // before carrying it out.
-var ErrRefused = errors.New("nothing was done")
+var ErrRefused = errors.New("the request was not carried out")
 
 // refusedError is an [ErrRefused] in other words. Whether a transaction was carried out matters to the lease, not to an operator.
 type refusedError string
@@ -33,7 +33,8 @@ func (refusedError) Unwrap() error { return ErrRefused }
 
 // hungUp explains a connection that the witness closed without a reason. It often means a rejected certificate:
 // with TLS 1.3 the reason arrives after the handshake, often too late to be read.
-const hungUp = "the witness closed the connection; with https it may not accept this node's certificate; see the witness's log"
+const hungUp = "the witness closed the connection; with https, this can mean that it does not accept this node's certificate; " +
+	"see the witness's log"
 
 // noAnswer stands for the words of gRPC about a deadline.
 const noAnswer = "no answer in time"
@@ -49,18 +50,18 @@ type symptom struct {
 var symptoms = []symptom{ //nolint:gochecknoglobals // a table
 	{
 		"space exceeded", contact.Full,
-		"restart solovip-witness, which frees it; " +
-			"on an etcd of your own, compact, defrag and disarm the alarm with etcdctl, and raise --quota-backend-bytes",
+		"restart solovip-witness to free space; if the witness is your own etcd, use etcdctl to compact, defrag and disarm the " +
+			"alarm, and raise --quota-backend-bytes",
 	},
 	{"too many operations", contact.Unknown, "raise etcd's --max-txn-ops to its default of 128"},
-	{"not supported for learner", contact.WrongService, "add a voting member of the etcd to endpoints"},
+	{"not supported for learner", contact.WrongService, "this etcd member is a learner; add a voting etcd member to endpoints"},
 	{"user name is empty", contact.Rejected, "etcd requires a client certificate; set cert_file and cert_key_file"},
 	{"certificate signed by unknown authority", contact.Untrusted, "ca_file must hold the CA that signed the witness's certificate"},
-	{"certificate is valid for", contact.WrongName, "the witness's certificate must name the address that endpoints has"},
-	{"cannot validate certificate for", contact.WrongName, "the witness's certificate must name the address that endpoints has"},
-	{"certificate has expired or is not yet valid", contact.Expired, "renew the certificate, or set the clock"},
-	{"expired certificate", contact.Expired, "renew this node's cert_file, or set the witness's clock"},
-	{"certificate required", contact.Rejected, "the witness wants a certificate from this node; give cert_file and cert_key_file"},
+	{"certificate is valid for", contact.WrongName, "the witness's certificate must be valid for the address in endpoints"},
+	{"cannot validate certificate for", contact.WrongName, "the witness's certificate must be valid for the address in endpoints"},
+	{"certificate has expired or is not yet valid", contact.Expired, "renew the witness's certificate, or correct this host's clock"},
+	{"expired certificate", contact.Expired, "renew this node's cert_file, or correct the witness's clock"},
+	{"certificate required", contact.Rejected, "the witness requires a client certificate; set cert_file and cert_key_file"},
 	{
 		"bad certificate", contact.Rejected,
 		"the witness does not accept this node's certificate; it must be signed by the witness's ca_file",
@@ -71,23 +72,26 @@ var symptoms = []symptom{ //nolint:gochecknoglobals // a table
 	},
 	{
 		"first record does not look like a TLS handshake", contact.WrongService,
-		"the witness speaks plain http; use http:// in endpoints, or give it a certificate",
+		"the witness uses plain http; use http:// in endpoints, or configure a certificate on the witness",
 	},
-	{"use of closed network connection", contact.Unknown, "it took too long to connect; is the witness overloaded?"},
-	{"error reading server preface", contact.Unknown, "the witness speaks TLS there, or is not an etcd; try https:// in endpoints"},
+	{"use of closed network connection", contact.Unknown, "connecting took too long; is the witness overloaded?"},
+	{
+		"error reading server preface", contact.Unknown,
+		"the server at this address expects TLS, or is not an etcd; try https:// in endpoints",
+	},
 	{"connection refused", contact.Refused, "is the witness running, and listening on this address?"},
-	{"no such host", contact.Unresolved, "name the witness by its IP address in endpoints; a name server may be down when it matters"},
-	{"lookup ", contact.Unresolved, "are the name servers up? With an IP address in endpoints none is needed"},
+	{"no such host", contact.Unresolved, "use the witness's IP address in endpoints, because DNS may be down during a failover"},
+	{"lookup ", contact.Unresolved, "are the DNS servers up? To avoid depending on DNS, use an IP address in endpoints"},
 	{"no route to host", contact.Unroutable, "is the witness's host up, and in this network?"},
 	{"network is unreachable", contact.Unroutable, "is the interface to the witness up, and is there a route?"},
 	{"connection timed out", contact.Timeout, "is the witness's host up, and does a firewall drop the packets?"},
 	{"broken pipe", contact.Unknown, hungUp},
 	{"connection reset by peer", contact.Unknown, hungUp},
-	{"no answer to connecting", contact.Timeout, "is the witness's host up, and does a firewall drop the packets?"},
+	{"the connection attempt got no answer", contact.Timeout, "is the witness's host up, and does a firewall drop the packets?"},
 	{"i/o timeout", contact.Timeout, "is the witness's host up, and does a firewall drop the packets?"},
 	{noAnswer, contact.Timeout, "is the witness's host up, and does a firewall drop the packets?"},
 	{"no leader", contact.NoLeader, "etcd has lost its majority; start its other members"},
-	{"unknown service", contact.WrongService, "there is no etcd there; check endpoints"},
+	{"unknown service", contact.WrongService, "the server at this address is not an etcd; check endpoints"},
 }
 
 // refusals are the codes with which etcd rejects a transaction before carrying it out.
@@ -104,21 +108,22 @@ func (m self) stranger() string {
 	want := witness.CommonNames(m.node, m.cluster)
 	shown := "none"
 	if m.certFile != "" {
-		shown = "one that cannot be read"
+		shown = "an unreadable file"
 		if c, err := firstCertificate(m.certFile); err == nil {
 			shown = "CN=" + c.Subject.CommonName
 			if witness.HasDomain(c.Subject.CommonName, m.node) {
-				return fmt.Sprintf("a certificate with %s counts only from the address that %s has in the witness's cluster block; "+
-					"on an etcd of your own that user needs the cluster's role", shown, m.node)
+				return fmt.Sprintf("the witness accepts a certificate with %s only from the address that its cluster block lists "+
+					"for %s; if the witness is your own etcd, grant that user the cluster's role", shown, m.node)
 			}
 			if slices.Contains(want, c.Subject.CommonName) {
-				return fmt.Sprintf("if the cluster runs, this node is new or was removed: run `solovip member add` on another node; "+
-					"if not, the witness must have the cluster block of %s, with %s in it, and the same mesh key: write it there and reload; "+
-					"on an etcd of your own run `solovip witness setup`", m.cluster, m.node)
+				return fmt.Sprintf("the witness does not recognise this node as a member of the cluster. "+
+					"If the cluster is already running, run `solovip member add` on another node. "+
+					"Otherwise, give the witness the same mesh key and the cluster block of %s, with %s in it, "+
+					"and reload the witness. If the witness is your own etcd, run `solovip witness setup`", m.cluster, m.node)
 			}
 		}
 	}
-	return fmt.Sprintf("this node's cert_file must be a certificate with CN=%s or CN=%s, and is %s", want[0], want[1], shown)
+	return fmt.Sprintf("this node's cert_file must be a certificate with CN=%s or CN=%s (found: %s)", want[0], want[1], shown)
 }
 
 // firstCertificate returns the first certificate in a file.
@@ -129,7 +134,7 @@ func firstCertificate(path string) (*x509.Certificate, error) {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, fmt.Errorf("%s: no certificate in it", path)
+		return nil, fmt.Errorf("%s contains no certificate", path)
 	}
 	return x509.ParseCertificate(block.Bytes)
 }

@@ -82,7 +82,7 @@ func TestSilentAtConnect(t *testing.T) {
 	defer func() { _ = l.Close() }()
 	c := client(t, etcd.Config{Endpoints: []string{"http://" + l.Addr().String()}, Timeout: timeout})
 	err = endsInTime(t, c, timeout, witness.Swap{})
-	if !errors.Is(err, etcd.ErrRefused) || !strings.Contains(err.Error(), "no answer to connecting") {
+	if !errors.Is(err, etcd.ErrRefused) || !strings.Contains(err.Error(), "the connection attempt got no answer") {
 		t.Errorf("Do = %v, want it refused", err)
 	}
 }

@@ -65,7 +65,7 @@ func TestLearnerIsPassedBy(t *testing.T) {
 	alone := client(t, etcd.Config{Endpoints: []string{url}, Timeout: time.Second})
 	await.That(t, "the learner refuses", func() bool {
 		_, err := alone.Do(t.Context(), witness.Swap{})
-		return errors.Is(err, etcd.ErrRefused) && strings.Contains(await.Seen(t, err.Error()), "add a voting member")
+		return errors.Is(err, etcd.ErrRefused) && strings.Contains(await.Seen(t, err.Error()), "add a voting etcd member")
 	})
 	if out := do(t, client(t, etcd.Config{Endpoints: []string{url, voter.url}}), renew("lb01", 0, 1)); !out.Done {
 		t.Errorf("the renewal was not written: %+v", out)

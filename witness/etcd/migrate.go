@@ -66,7 +66,7 @@ func (m *migration) run(ctx context.Context, kv clientv3.KV) error {
 	for !m.over.Load() {
 		err := m.step(ctx, kv)
 		if rpctypes.Error(err) == rpctypes.ErrPermissionDenied || status.Code(err) == codes.PermissionDenied { //nolint:errorlint // Error returns the value itself
-			m.log.Warn("the witness's records of format 1 are not migrated: this node has no access to them", "prefix", m.from)
+			m.log.Warn("cannot migrate the witness's records from the old format 1: this node has no access to them", "prefix", m.from)
 			m.over.Store(true)
 		} else if err != nil {
 			return err

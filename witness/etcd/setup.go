@@ -79,7 +79,7 @@ func (p *plan) grant(ctx context.Context, prefix string) error {
 	has, err := p.auth.RoleGet(ctx, p.role)
 	switch {
 	case errors.Is(err, rpctypes.ErrRoleNotFound):
-		p.add("make the role "+p.role, func(ctx context.Context) error {
+		p.add("create the role "+p.role, func(ctx context.Context) error {
 			_, err := p.auth.RoleAdd(ctx, p.role)
 			return err
 		})
@@ -99,7 +99,8 @@ func (p *plan) grant(ctx context.Context, prefix string) error {
 		})
 	}
 	if !granted {
-		p.add(fmt.Sprintf("let the role %s read and write below %s", p.role, prefix), func(ctx context.Context) error {
+		text := fmt.Sprintf("grant the role %s read and write access to the keys under %s", p.role, prefix)
+		p.add(text, func(ctx context.Context) error {
 			_, err := p.auth.RoleGrantPermission(ctx, p.role, prefix, end, clientv3.PermissionType(clientv3.PermReadWrite))
 			return err
 		})
@@ -121,7 +122,8 @@ func (p *plan) user(ctx context.Context, name string, exists, member bool) error
 	has := slices.Contains(roles, p.role)
 	if !member {
 		if has {
-			p.add(fmt.Sprintf("take the role %s from the user %s, who is not a node of the cluster", p.role, name), func(ctx context.Context) error {
+			text := fmt.Sprintf("revoke the role %s from the user %s, which is not a node of the cluster", p.role, name)
+			p.add(text, func(ctx context.Context) error {
 				_, err := p.auth.UserRevokeRole(ctx, name, p.role)
 				return err
 			})
@@ -129,17 +131,18 @@ func (p *plan) user(ctx context.Context, name string, exists, member bool) error
 		return nil
 	}
 	if i := slices.IndexFunc(roles, func(r string) bool { return strings.HasPrefix(r, roleMark) && r != p.role }); i >= 0 && !has {
-		p.remarks = append(p.remarks, fmt.Sprintf("%s is a node of another cluster already (%s): here it needs a certificate with the longer name", name, roles[i]))
+		p.remarks = append(p.remarks, fmt.Sprintf("the etcd user %s already belongs to a different cluster (role %s): for this "+
+			"cluster, the node needs a certificate with a CN of the form NODE.CLUSTER", name, roles[i]))
 		return nil
 	}
 	if !exists {
-		p.add("make the user "+name+", who shows a certificate and has no password", func(ctx context.Context) error {
+		p.add("create the user "+name+", which authenticates with a certificate and has no password", func(ctx context.Context) error {
 			_, err := p.auth.UserAddWithOptions(ctx, name, "", &clientv3.UserAddOptions{NoPassword: true})
 			return err
 		})
 	}
 	if !has {
-		p.add(fmt.Sprintf("give the role %s to the user %s", p.role, name), func(ctx context.Context) error {
+		p.add(fmt.Sprintf("grant the role %s to the user %s", p.role, name), func(ctx context.Context) error {
 			_, err := p.auth.UserGrantRole(ctx, name, p.role)
 			return err
 		})
@@ -182,7 +185,8 @@ func (s Setup) Run(ctx context.Context) error {
 	_, err = c.Authenticate(ctx, "solovip", "solovip") // always fails; the error shows whether authentication is on
 	off := errors.Is(err, rpctypes.ErrAuthNotEnabled)
 	if off && s.Enable {
-		steps = append(steps, Step{"turn authentication on: from now on whoever uses this etcd has to be one of its users", func(ctx context.Context) error {
+		const text = "turn authentication on: every client of this etcd then has to authenticate as an etcd user"
+		steps = append(steps, Step{text, func(ctx context.Context) error {
 			_, err := c.AuthEnable(ctx)
 			return err
 		}})
@@ -191,7 +195,7 @@ func (s Setup) Run(ctx context.Context) error {
 		s.Say("NOTE: " + r)
 	}
 	if len(steps) == 0 {
-		s.Say("nothing is missing")
+		s.Say("nothing to do: no etcd role or user needs to be changed")
 	}
 	for _, step := range steps {
 		if s.DryRun {
@@ -204,15 +208,18 @@ func (s Setup) Run(ctx context.Context) error {
 		s.Say("done: " + step.Text)
 	}
 	if h, err := historyOf(ctx, c.ActiveConnection(), witness.Prefix(s.Members.Cluster, s.Members.ClusterID)); err != nil {
-		s.Say("NOTE: whether anybody compacts this etcd is not known: " + plain(err))
+		s.Say("NOTE: cannot tell whether this etcd is being compacted: " + plain(err))
 	} else if (h.Whole || h.Long) && !s.Compacts {
-		s.Say("NOTE: this etcd keeps its old revisions so far. If nobody compacts it, one pair of nodes fills it in five weeks: " + Compaction)
+		s.Say("NOTE: this etcd has kept its old revisions so far. Without compaction, one " +
+			"pair of nodes fills it in five weeks: " + Compaction)
 	}
 	if s.Compacts && (s.Enable || !off) {
-		s.Say("NOTE: with authentication, releases of etcd since March 2026 let only root compact. There `compact on` does nothing: start etcd with --auto-compaction-retention=1h")
+		s.Say("NOTE: when authentication is on, etcd releases since March 2026 allow only root to compact, so `compact on` has no " +
+			"effect with them: start etcd with --auto-compaction-retention=1h")
 	}
 	if off && !s.Enable {
-		s.Say("NOTE: authentication is off: whoever reaches this etcd can take every VIP. --enable-auth turns it on, for all who use this etcd")
+		s.Say("NOTE: authentication is off: anyone who can reach this etcd can take every VIP. --enable-auth turns authentication " +
+			"on, for all clients of this etcd")
 	}
 	return nil
 }
@@ -221,9 +228,11 @@ func (s Setup) Run(ctx context.Context) error {
 func (s Setup) hint(err error) error {
 	switch {
 	case errors.Is(err, rpctypes.ErrRootUserNotExist), errors.Is(err, rpctypes.ErrRootRoleNotExist):
-		return fmt.Errorf("%w: first create the user who may change users later: etcdctl user add root && etcdctl user grant-role root root", err)
+		return fmt.Errorf("%w: first create etcd's root user, which is needed to manage users later: "+
+			"etcdctl user add root && etcdctl user grant-role root root", err)
 	case errors.Is(err, rpctypes.ErrPermissionDenied), errors.Is(err, rpctypes.ErrUserEmpty):
-		return fmt.Errorf("%w: only root may change users: give --user root, or --cert and --key of a certificate with CN=root", err)
+		return fmt.Errorf("%w: only etcd's root user may manage users: use --user root, "+
+			"or use --cert and --key with a certificate for CN=root", err)
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func TestSetup(t *testing.T) {
 		}
 	}
 
-	says(one, false, true, "would make the role solovip/edge:1")
+	says(one, false, true, "would create the role solovip/edge:1")
 	says(one, false, false, "authentication is off")
 	if _, err := setup(one, true, false); err == nil || !strings.Contains(err.Error(), "etcdctl user add root") {
 		t.Errorf("without root authentication must stay off, and it must be said why: %v", err)
@@ -60,8 +60,8 @@ func TestSetup(t *testing.T) {
 		t.Fatal(err)
 	}
 	says(one, true, false, "done: turn authentication on")
-	says(one, true, false, "nothing is missing")
-	says(other, false, false, "NOTE: lb01 is a node of another cluster already (solovip/edge:1)")
+	says(one, true, false, "nothing to do")
+	says(other, false, false, "NOTE: the etcd user lb01 already belongs to a different cluster (role solovip/edge:1)")
 
 	as := func(name string, m etcd.Members) error {
 		cfg := config(name)
@@ -81,12 +81,12 @@ func TestSetup(t *testing.T) {
 	}
 
 	one.Nodes = []string{"lb01"}
-	says(one, false, false, "done: take the role solovip/edge:1 from the user lb02")
+	says(one, false, false, "done: revoke the role solovip/edge:1 from the user lb02")
 	if as("lb02", one) == nil {
 		t.Error("a node that was taken out still gets in")
 	}
 	rootConfig = config("lb01")
-	if _, err := setup(one, false, false); err == nil || !strings.Contains(err.Error(), "only root may change users") {
+	if _, err := setup(one, false, false); err == nil || !strings.Contains(err.Error(), "only etcd's root user may manage users") {
 		t.Errorf("setup by a node = %v, want that root has to", err)
 	}
 }

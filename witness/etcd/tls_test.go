@@ -67,17 +67,20 @@ func TestTLS(t *testing.T) {
 		{"good", func(c *etcd.Config) { c.Timeout = patience }, ""},
 		{"other CA", func(c *etcd.Config) { c.CAFile = otherCA.File }, "ca_file must hold the CA"},
 		{"no CA", func(c *etcd.Config) { c.CAFile = "" }, "ca_file must hold the CA"},
-		{"no client certificate", func(c *etcd.Config) { c.CertFile, c.KeyFile = "", "" }, "wants a certificate from this node|closed the connection"},
+		{
+			"no client certificate", func(c *etcd.Config) { c.CertFile, c.KeyFile = "", "" },
+			"the witness requires a client certificate|closed the connection",
+		},
 		{"client certificate of another CA", func(c *etcd.Config) { c.CertFile, c.KeyFile = foreignCert, foreignKey }, "not accept this node's certificate"},
 		{"expired client certificate", func(c *etcd.Config) { c.CertFile, c.KeyFile = oldCert, oldKey }, "expired|closed the connection"},
 		{"http to https", func(c *etcd.Config) { c.Endpoints = []string{strings.Replace(u, "https", "http", 1)} }, "try https://"},
 		{"https to http", func(c *etcd.Config) { c.Endpoints = []string{strings.Replace(plain, "http", "https", 1)} }, "use http://"},
 		{"certificate for another address", func(c *etcd.Config) {
 			c.Endpoints = []string{serveTLS(t, ca, "10.0.0.13", time.Hour)}
-		}, "must name the address"},
+		}, "must be valid for the address"},
 		{"expired server certificate", func(c *etcd.Config) {
 			c.Endpoints = []string{serveTLS(t, ca, "127.0.0.1", -time.Hour)}
-		}, "renew the certificate, or set the clock"},
+		}, "renew the witness's certificate, or correct this host's clock"},
 	}
 	causes := map[string]contact.Cause{
 		"other CA":                        contact.Untrusted,
@@ -93,7 +96,7 @@ func TestTLS(t *testing.T) {
 			var err error
 			await.That(t, "the handshake has a result", func() bool { // it may take longer than one request waits
 				_, err = c.Do(t.Context(), witness.Swap{})
-				return await.Seen(t, err) == nil || !strings.Contains(await.Seen(t, err.Error()), "no answer to connecting")
+				return await.Seen(t, err) == nil || !strings.Contains(await.Seen(t, err.Error()), "the connection attempt got no answer")
 			})
 			if want, certain := causes[test.name]; certain && contact.CauseOf(err) != want {
 				t.Errorf("cause %d, want %d: %v", contact.CauseOf(err), want, err)
@@ -157,10 +160,10 @@ func TestForeignCertificate(t *testing.T) {
 	do(t, member, renew("lb01", 0, 1))
 	do(t, as("lb02.edge", "edge", ""), renew("lb02", 0, 1))
 	for _, test := range []struct{ name, cluster, id, want string }{
-		{"laptop", "edge", "", "must be a certificate with CN=lb01 or CN=lb01.edge, and is CN=laptop"},
-		{"root", "edge", "", "and is CN=root"},
-		{"lb01", "edge", "1f", "the witness must have the cluster block of edge, with lb01 in it, and the same mesh key"},
-		{"lb01", "core", "", "the witness must have the cluster block of core"},
+		{"laptop", "edge", "", "must be a certificate with CN=lb01 or CN=lb01.edge (found: CN=laptop)"},
+		{"root", "edge", "", "(found: CN=root)"},
+		{"lb01", "edge", "1f", "give the witness the same mesh key and the cluster block of edge, with lb01 in it"},
+		{"lb01", "core", "", "give the witness the same mesh key and the cluster block of core"},
 		{"lb01.core", "edge", "", "and is CN=lb01.core"},
 	} {
 		c := as(test.name, test.cluster, test.id)
@@ -190,17 +193,17 @@ func TestNewRefuses(t *testing.T) {
 		change func(*etcd.Config)
 		want   string
 	}{
-		{"no cluster", func(c *etcd.Config) { c.Cluster = "" }, "cluster, timeout and logger"},
-		{"no timeout", func(c *etcd.Config) { c.Timeout = 0 }, "cluster, timeout and logger"},
+		{"no cluster", func(c *etcd.Config) { c.Cluster = "" }, "the cluster name, a timeout and a logger"},
+		{"no timeout", func(c *etcd.Config) { c.Timeout = 0 }, "the cluster name, a timeout and a logger"},
 		{"no endpoint", func(c *etcd.Config) { c.Endpoints = nil }, "no endpoints"},
-		{"no scheme", func(c *etcd.Config) { c.Endpoints = []string{"w1:2379"} }, `"w1:2379": want http:// or https://`},
-		{"no port", func(c *etcd.Config) { c.Endpoints = []string{"https://w1"} }, `"https://w1": want a host and a port`},
-		{"no host", func(c *etcd.Config) { c.Endpoints = []string{"https://:2379"} }, `"https://:2379": want a host and a port`},
+		{"no scheme", func(c *etcd.Config) { c.Endpoints = []string{"w1:2379"} }, `"w1:2379" must begin with http:// or https://`},
+		{"no port", func(c *etcd.Config) { c.Endpoints = []string{"https://w1"} }, `"https://w1" must include a host and a port`},
+		{"no host", func(c *etcd.Config) { c.Endpoints = []string{"https://:2379"} }, `"https://:2379" must include a host and a port`},
 		{"bad URL", func(c *etcd.Config) { c.Endpoints = []string{"https://w1:port"} }, `"https://w1:port"`},
 		{"missing CA", func(c *etcd.Config) { c.CAFile = "/nonexistent/ca.pem" }, "read ca_file: open /nonexistent/ca.pem: no such file"},
-		{"empty CA", func(c *etcd.Config) { c.CAFile = empty }, "read ca_file " + empty + ": no certificate in it"},
-		{"certificate without key", func(c *etcd.Config) { c.KeyFile = "" }, "cert_file and cert_key_file go together"},
-		{"key without certificate", func(c *etcd.Config) { c.CertFile = "" }, "cert_file and cert_key_file go together"},
+		{"empty CA", func(c *etcd.Config) { c.CAFile = empty }, "ca_file " + empty + " contains no certificate"},
+		{"certificate without key", func(c *etcd.Config) { c.KeyFile = "" }, "set both cert_file and cert_key_file, or neither"},
+		{"key without certificate", func(c *etcd.Config) { c.CertFile = "" }, "set both cert_file and cert_key_file, or neither"},
 		{"missing certificate", func(c *etcd.Config) { c.CertFile = "/nonexistent/n.pem" }, "read cert_file /nonexistent/n.pem"},
 		{"empty key", func(c *etcd.Config) { c.KeyFile = empty }, "with cert_key_file " + empty},
 		{"key of another", func(c *etcd.Config) { _, c.KeyFile = issue(t, ca, "lb02", "127.0.0.1", time.Hour) }, "private key does not match public key"},

@@ -158,8 +158,9 @@ func (s *Server) check(ctx context.Context, method string, req any) error {
 	}) {
 		return nil
 	}
-	s.door.note("certificates refused: not those of a node of the cluster that they ask for", from, "CN="+name+" asked for "+refused)
-	return status.Errorf(codes.PermissionDenied, "permission denied: the certificate CN=%s, shown from %v, does not open %s", name, from, refused)
+	s.door.note("certificates refused: they do not belong to a node of the requested cluster", from, "CN="+name+" asked for "+refused)
+	return status.Errorf(codes.PermissionDenied, "permission denied: the certificate CN=%s, presented from %v, "+
+		"does not grant access to %s", name, from, refused)
 }
 
 // firstParts returns the part of a key that names the cluster: /solovip/NAME.
@@ -172,7 +173,8 @@ func firstParts(key string) string {
 // out the nodes.
 func usersAside(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	if strings.HasPrefix(info.FullMethod, "/"+pb.Auth_ServiceDesc.ServiceName+"/") {
-		return nil, status.Error(codes.FailedPrecondition, "this etcd is a solovip witness: it has no users, and knows the nodes by its cluster blocks")
+		return nil, status.Error(codes.FailedPrecondition, "this etcd is a solovip witness, which has no etcd users: it identifies "+
+			"the nodes by the cluster blocks in its configuration")
 	}
 	return next(ctx, req)
 }

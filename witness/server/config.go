@@ -35,8 +35,8 @@ func Listeners(endpoints []string, host []netip.Addr) ([]string, error) {
 		}
 	}
 	if own == nil {
-		return nil, fmt.Errorf("none of the endpoints %s is at an address of this host (%s): "+
-			"the endpoint of a witness that solovip runs is the witness's own IP address, as in https://10.0.0.13:2379",
+		return nil, fmt.Errorf("none of the endpoints %s uses an address of this host (%s): for `solovip witness`, set endpoints "+
+			"to the witness's own IP address, as in https://10.0.0.13:2379",
 			strings.Join(endpoints, " "), join(host))
 	}
 	return own, nil
@@ -62,7 +62,8 @@ func parseListen(cfg Config) ([]url.URL, error) {
 			return nil, fmt.Errorf("listen on %q: %w", l, err)
 		}
 		if _, err := netip.ParseAddrPort(u.Host); err != nil || (u.Scheme != "http" && u.Scheme != "https") {
-			return nil, fmt.Errorf("listen on %q: want http:// or https://, an IP address and a port, as in https://10.0.0.13:2379", l)
+			return nil, fmt.Errorf("listen on %q: the URL must consist of http:// or https://, an IP address and a port, "+
+				"as in https://10.0.0.13:2379", l)
 		}
 		urls = append(urls, url.URL{Scheme: u.Scheme, Host: u.Host})
 	}
@@ -81,7 +82,8 @@ func checkFiles(cfg Config) error {
 		return fmt.Errorf("listen on %s: https needs the witness's own cert_file and cert_key_file", strings.Join(cfg.ListenClient, " "))
 	}
 	if cfg.CAFile == "" {
-		return errors.New("https without ca_file: name the CA that signs the nodes' certificates, or anybody may write to the witness")
+		return errors.New("https requires ca_file: set it to the CA that signs the nodes' certificates; without it, " +
+			"anybody could write to the witness")
 	}
 	if _, err := tls.LoadX509KeyPair(cfg.CertFile, cfg.KeyFile); err != nil {
 		return fmt.Errorf("read cert_file %s with cert_key_file %s: %w", cfg.CertFile, cfg.KeyFile, err)
@@ -91,7 +93,7 @@ func checkFiles(cfg Config) error {
 		return fmt.Errorf("read ca_file: %w", err)
 	}
 	if !x509.NewCertPool().AppendCertsFromPEM(pem) {
-		return fmt.Errorf("read ca_file %s: no certificate in it: it must hold PEM text", cfg.CAFile)
+		return fmt.Errorf("ca_file %s contains no certificate in PEM format", cfg.CAFile)
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func checkDatabase(dataDir string) (err error) {
 	}()
 	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: lockWait})
 	if errors.Is(err, bolterrors.ErrTimeout) {
-		return fmt.Errorf("witness data directory %s is in use by another process: stop it first", dataDir)
+		return fmt.Errorf("witness data directory %s is in use by another process: stop that process first", dataDir)
 	}
 	if err != nil {
 		return damaged(dataDir, fmt.Sprintf("%s: %v", path, err))
@@ -55,15 +55,16 @@ func checkDatabase(dataDir string) (err error) {
 }
 
 // errDamaged marks data that etcd cannot use or could not write.
-var errDamaged = errors.New("etcd cannot use it")
+var errDamaged = errors.New("etcd cannot use the data")
 
 // damaged returns an error that says what an operator can do. Data is not damaged if the process has only run
 // out of file descriptors.
 func damaged(dataDir, why string) error {
 	if strings.Contains(why, syscall.EMFILE.Error()) || strings.Contains(why, syscall.ENFILE.Error()) {
-		return fmt.Errorf("witness data in %s: %w for now: %s: the data is good; raise LimitNOFILE of the witness's unit, or fs.file-max", dataDir, errDamaged, why)
+		return fmt.Errorf("witness data in %s: %w for now: %s. The data is not damaged; raise LimitNOFILE in the witness's unit, "+
+			"or fs.file-max", dataDir, errDamaged, why)
 	}
-	return fmt.Errorf("witness data in %s: %w: %s: if the disk is full or broken, repair that; "+
-		"if the data is damaged, stop the witness, move the directory away and start with an empty one "+
-		"(the nodes then wait until an operator confirms it)", dataDir, errDamaged, why)
+	return fmt.Errorf("witness data in %s: %w: %s. If the disk is full or broken, repair it. If the data is damaged, stop the "+
+		"witness, move the directory away and start with an empty one (the nodes then wait until an operator confirms the new "+
+		"witness)", dataDir, errDamaged, why)
 }

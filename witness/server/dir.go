@@ -35,7 +35,7 @@ type dataDir struct{ mark *os.File }
 // openDir creates or checks the directory and locks it. The error says why it cannot be used.
 func openDir(path string) (*dataDir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, fmt.Errorf("make witness data directory: %w", err)
+		return nil, fmt.Errorf("create witness data directory: %w", err)
 	}
 	if err := refuseForeign(path); err != nil {
 		return nil, err
@@ -70,11 +70,12 @@ func refuseForeign(path string) error {
 	for _, e := range entries {
 		switch e.Name() {
 		case etcdDir:
-			return fmt.Errorf("witness data directory %s holds the data of an etcd that is not a solovip witness: "+
-				"choose another --state-dir, or name that etcd in endpoints and run no witness here", path)
+			return fmt.Errorf("witness data directory %s holds the data of an etcd that is not a solovip witness: choose a "+
+				"different --state-dir, or list that etcd in endpoints instead of running a witness on this host", path)
 		case "lost+found": // the directory is a file system of its own
 		default:
-			return fmt.Errorf("witness data directory %s is not empty (%s) and was not made by a witness: choose another --state-dir", path, e.Name())
+			return fmt.Errorf("witness data directory %s was not created by a witness, and is not empty (it contains %s): "+
+				"choose a different --state-dir", path, e.Name())
 		}
 	}
 	return nil
@@ -84,7 +85,7 @@ func refuseForeign(path string) error {
 func (d *dataDir) claim(path string) error {
 	err := unix.Flock(int(d.mark.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		return fmt.Errorf("witness data directory %s is in use by another witness: stop it first", path)
+		return fmt.Errorf("witness data directory %s is in use by another witness: stop that witness first", path)
 	}
 	if err != nil {
 		return fmt.Errorf("lock witness data directory %s: %w", path, err)
@@ -121,7 +122,7 @@ func (d *dataDir) settle(ctx context.Context, path string, here []string) (from 
 			err = os.Rename(filepath.Join(path, etcdDir), aside)
 		}
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return "", fmt.Errorf("move the data of the witness at %s aside: %w", from, err)
+			return "", fmt.Errorf("set aside the data that was copied from the witness at %s: %w", from, err)
 		}
 	}
 	err = d.mark.Truncate(0)
@@ -129,7 +130,7 @@ func (d *dataDir) settle(ctx context.Context, path string, here []string) (from 
 		_, err = d.mark.WriteAt([]byte(strings.Join(here, " ")+"\n"), 0)
 	}
 	if err = errors.Join(err, d.mark.Sync()); err != nil {
-		return "", fmt.Errorf("note whose the witness's data is: %w", err)
+		return "", fmt.Errorf("record the witness's addresses in its data directory: %w", err)
 	}
 	return from, nil
 }

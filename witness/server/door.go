@@ -103,7 +103,8 @@ func (d *door) admit(raw net.Conn) net.Conn {
 	if !room {
 		d.mu.Unlock()
 		_ = raw.Close() // nothing was written that closing could lose
-		d.note("connections refused: too many without a node's certificate, or more than the unit's LimitNOFILE allows", c.from, "")
+		d.note("connections refused: too many clients have not presented a node's certificate, "+
+			"or the unit's LimitNOFILE has been reached", c.from, "")
 		return nil
 	}
 	if d.of[c.from] == nil {

@@ -58,7 +58,7 @@ func (s *Server) listen(ctx context.Context) (*front, error) {
 			}
 			if err.Error() != told {
 				told = err.Error()
-				s.log.WarnContext(ctx, "witness cannot listen yet: it tries again until the address is there and free",
+				s.log.WarnContext(ctx, "witness cannot listen yet; retrying until the address exists on this host and the port is free",
 					"err", err, "retry", bindRetry)
 			}
 			wait.Pause(ctx, bindRetry)

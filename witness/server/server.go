@@ -66,7 +66,7 @@ type Server struct {
 // New checks the configuration and its files. It starts nothing.
 func New(cfg Config) (*Server, error) {
 	if cfg.DataDir == "" || cfg.Logger == nil {
-		return nil, errors.New("witness server: data directory and logger are needed")
+		return nil, errors.New("witness server: a data directory and a logger are required")
 	}
 	dir, err := filepath.Abs(cfg.DataDir)
 	if err != nil {
@@ -105,14 +105,16 @@ func (s *Server) Run(ctx context.Context, ready func()) error {
 		return err
 	}
 	if from != "" {
-		s.log.WarnContext(ctx, "the witness starts with empty data: its data was a copy, and the original still runs", "at", from, "now_in", filepath.Join(s.cfg.DataDir, asideDir))
+		s.log.WarnContext(ctx, "the witness starts with empty data, because its data directory was copied from a witness that is "+
+			"still running", "at", from, "now_in", filepath.Join(s.cfg.DataDir, asideDir))
 	}
 	if err := checkDatabase(s.cfg.DataDir); err != nil {
 		return err
 	}
 	for _, u := range s.urls {
 		if u.Scheme == "http" {
-			s.log.WarnContext(ctx, "witness without TLS: whoever reaches it can take or block every VIP", "listen", u.String())
+			s.log.WarnContext(ctx, "the witness is running without TLS: anyone who can reach it can take or block every VIP",
+				"listen", u.String())
 		}
 	}
 	f, err := s.listen(ctx)
@@ -163,7 +165,7 @@ func (s *Server) serve(ctx context.Context, e *embed.Etcd, f *front, ready func(
 	case err := <-e.Err():
 		return fmt.Errorf("witness server: %w", err)
 	case <-time.After(readyLimit):
-		return damaged(s.cfg.DataDir, fmt.Sprintf("it does not answer after %v", readyLimit))
+		return damaged(s.cfg.DataDir, fmt.Sprintf("etcd was still not ready after %v", readyLimit))
 	}
 	e.Server.Backend().ForceCommit() // a new database has its member before anything is confirmed
 	s.serving.Store(true)

@@ -236,14 +236,14 @@ func TestRefusesDirectory(t *testing.T) {
 			t.Helper()
 			used(t, cfg)
 			scribble(t, filepath.Join(cfg.DataDir, etcdDir, "snap", "db"))
-		}, "if the data is damaged"},
+		}, "If the data is damaged"},
 		{"truncated database", func(t *testing.T, cfg Config) {
 			t.Helper()
 			used(t, cfg)
 			if err := os.Truncate(filepath.Join(cfg.DataDir, etcdDir, "snap", "db"), 12<<10); err != nil {
 				t.Fatal(err)
 			}
-		}, "if the data is damaged"},
+		}, "If the data is damaged"},
 		{"damaged log", func(t *testing.T, cfg Config) {
 			t.Helper()
 			used(t, cfg)
@@ -252,7 +252,7 @@ func TestRefusesDirectory(t *testing.T) {
 				t.Fatal(files, err)
 			}
 			falsify(t, files[0])
-		}, "if the data is damaged"},
+		}, "If the data is damaged"},
 		{"database gone", func(t *testing.T, cfg Config) {
 			t.Helper()
 			used(t, cfg)
@@ -397,7 +397,10 @@ func TestListeners(t *testing.T) {
 	}{
 		{"the own one of three", []string{"https://10.0.0.11:2379", "https://10.0.0.13:2379", "https://10.0.0.12:2379"}, "https://10.0.0.13:2379", ""},
 		{"two of its addresses", []string{"https://10.0.0.13:2379", "https://[fd00::13]:2379"}, "https://10.0.0.13:2379 https://[fd00::13]:2379", ""},
-		{"none", []string{"https://10.0.0.14:2379"}, "", "none of the endpoints https://10.0.0.14:2379 is at an address of this host (127.0.0.1 ::ffff:10.0.0.13 fd00::13)"},
+		{
+			"none", []string{"https://10.0.0.14:2379"}, "",
+			"none of the endpoints https://10.0.0.14:2379 uses an address of this host (127.0.0.1 ::ffff:10.0.0.13 fd00::13)",
+		},
 		{"a name", []string{"https://w1.example:2379"}, "", "none of the endpoints"},
 		{"no URL", []string{"https://10.0.0.13:port"}, "", `endpoint "https://10.0.0.13:port"`},
 	}

@@ -28,7 +28,7 @@ func (s *Server) compact(ctx context.Context, e *embed.Etcd, kept int64) int64 {
 	}
 	if _, err := e.Server.Compact(ctx, &pb.CompactionRequest{Revision: oldest}); err != nil && ctx.Err() == nil {
 		// After a restart the revision may have been dropped already. Any other error will occur again.
-		s.log.DebugContext(ctx, "compacting the witness's database", "err", err)
+		s.log.DebugContext(ctx, "compacting the witness's database failed", "err", err)
 	}
 	return oldest
 }
@@ -41,7 +41,7 @@ func (s *Server) freeSpace(ctx context.Context, e *embed.Etcd) error {
 	defer func() { _ = c.Close() }()
 	alarms, err := c.AlarmList(ctx)
 	if err != nil {
-		return fmt.Errorf("ask the witness for alarms: %w", err)
+		return fmt.Errorf("list the witness's etcd alarms: %w", err)
 	}
 	for _, a := range alarms.Alarms {
 		if a.Alarm != pb.AlarmType_NOSPACE {
@@ -54,10 +54,10 @@ func (s *Server) freeSpace(ctx context.Context, e *embed.Etcd) error {
 			return fmt.Errorf("defragment the witness's full database in %s: %w", s.cfg.DataDir, err)
 		}
 		if _, err := c.AlarmDisarm(ctx, (*clientv3.AlarmMember)(a)); err != nil {
-			return fmt.Errorf("end the witness's alarm that its database is full: %w", err)
+			return fmt.Errorf("disarm the witness's NOSPACE (database full) alarm: %w", err)
 		}
-		s.log.WarnContext(ctx, "witness database was full: compacted, defragmented and open again; "+
-			"find out who else writes there", "quota_bytes", s.cfg.QuotaBytes, "size_bytes", e.Server.Backend().Size())
+		s.log.WarnContext(ctx, "witness database was full: it has been compacted and defragmented, and accepts writes again; check "+
+			"whether another program writes to it", "quota_bytes", s.cfg.QuotaBytes, "size_bytes", e.Server.Backend().Size())
 	}
 	return nil
 }
