@@ -22,9 +22,9 @@ func TestPackageUpgrade(t *testing.T) {
 	`
 	const restart = "try-restart solovip-witness.service"
 	for name, row := range map[string]struct{ host, want, never string }{
-		"all is well":             {"exits=0", restart, "former version"},
-		"the node refuses":        {"exits=1 lives=true", "keeps its VIPs", "has ended"},
-		"the node is gone":        {"exits=1 lives=false", "has ended", "keeps its VIPs"},
+		"all is well":             {"exits=0", restart, "previous version"},
+		"the node refuses":        {"exits=1 lives=true", "keeps its VIPs", "has exited"},
+		"the node is gone":        {"exits=1 lives=false", "has exited", "keeps its VIPs"},
 		"the witness is needed":   {"exits=3", "the witness was not restarted", restart},
 		"nobody holds a VIP":      {"exits=3 holders=", restart, "not restarted"},
 		"the witness cannot tell": {"exits=1", restart, "not restarted"},

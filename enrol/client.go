@@ -54,7 +54,7 @@ func Join(ctx context.Context, t Token) (Host, error) {
 // firstUnprivileged is the lowest port that an ordinary user may bind.
 const firstUnprivileged = 1024
 
-var errNotRoot = errors.New("only root may join: run this as root")
+var errNotRoot = errors.New("only root may join a cluster: run `solovip join` as root")
 
 // dialAsRoot connects from a free privileged port.
 func dialAsRoot(ctx context.Context, network, address string) (conn net.Conn, err error) {
@@ -148,7 +148,7 @@ func ask(ctx context.Context, server netip.AddrPort, what string, trust *tls.Con
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+server.String()+"/v1/"+what, bytes.NewReader(body))
 	if err != nil {
-		return Host{}, fmt.Errorf("ask %v: %w", server, err)
+		return Host{}, fmt.Errorf("cannot create a request to %v: %w", server, err)
 	}
 	client := &http.Client{Timeout: patience, Transport: &http.Transport{TLSClientConfig: trust, DialContext: dial, DisableKeepAlives: true}}
 	answer, err := client.Do(r)
@@ -161,11 +161,11 @@ func ask(ctx context.Context, server netip.AddrPort, what string, trust *tls.Con
 		return Host{}, fmt.Errorf("cannot read the response from %v: %w", server, err)
 	}
 	if answer.StatusCode != http.StatusOK {
-		return Host{}, fmt.Errorf("%v refuses: %s", server, strings.TrimSpace(string(text)))
+		return Host{}, fmt.Errorf("%v refused the request: %s", server, strings.TrimSpace(string(text)))
 	}
 	var h Host
 	if err := json.Unmarshal(text, &h); err != nil {
-		return Host{}, fmt.Errorf("the answer of %v cannot be read: %w", server, err)
+		return Host{}, fmt.Errorf("the response from %v cannot be parsed: %w", server, err)
 	}
 	return h, nil
 }
@@ -184,8 +184,8 @@ func unanswered(server netip.AddrPort, err error) error {
 			server.Port(), err)
 	}
 	if cert, ok := errors.AsType[x509.CertificateInvalidError](err); ok && cert.Reason == x509.Expired {
-		return fmt.Errorf("the clocks of this host and the witness differ by more than a day (this host's says %s). Correct the wrong "+
-			"clock, and run this again: %w",
+		return fmt.Errorf("the clocks of this host and the witness differ by more than a day (this host's clock says %s). "+
+			"Correct the wrong clock, and run this again: %w",
 			time.Now().UTC().Format("2006-01-02 15:04 MST"), cert)
 	}
 	return fmt.Errorf("the request to the witness failed: %w", err)

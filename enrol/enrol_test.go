@@ -172,7 +172,7 @@ func TestWhoIsRefused(t *testing.T) {
 			token.Server = another.service.Addr
 			return token
 		}},
-		{"its address is not in the cluster block", "no member of a cluster here has the address 127.0.0.1", func() Token {
+		{"its address is not in the cluster block", "from 127.0.0.1, which is not the address of any cluster member", func() Token {
 			s.members = []Member{{Name: "lb01", Addr: netip.MustParseAddr("10.0.0.11")}}
 			return s.invite(t, time.Minute)
 		}},
@@ -233,7 +233,7 @@ func TestWhyNobodyAnswers(t *testing.T) {
 			}
 			want := c.want
 			if want == "" {
-				want = "refuses: 404" // it was asked
+				want = "refused the request: 404" // it was asked
 			}
 			if _, err := Join(t.Context(), token); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)

@@ -17,7 +17,7 @@ import (
 func newKey() (crypto.Signer, []byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make a key: %w", err)
+		return nil, nil, fmt.Errorf("cannot generate a private key: %w", err)
 	}
 	text, err := keyPEM(key)
 	return key, text, err
@@ -26,7 +26,7 @@ func newKey() (crypto.Signer, []byte, error) {
 func keyPEM(key crypto.Signer) ([]byte, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return nil, fmt.Errorf("encode a key: %w", err)
+		return nil, fmt.Errorf("cannot encode the private key: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
@@ -38,7 +38,7 @@ func parsePair(cert, key []byte) (tls.Certificate, error) {
 		return pair, err
 	}
 	if _, ok := pair.PrivateKey.(crypto.Signer); !ok {
-		return pair, fmt.Errorf("a key of the type %T cannot sign", pair.PrivateKey)
+		return pair, fmt.Errorf("the private key has the type %T, which cannot be used for signing", pair.PrivateKey)
 	}
 	return pair, nil
 }

@@ -113,7 +113,7 @@ func (s *Service) Run(ctx context.Context) error {
 		},
 	}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
-	s.Logger.Info("hosts can join", "address", s.Addr)
+	s.Logger.Info("the enrolment service is listening, so hosts can join", "address", s.Addr)
 	if err := server.ServeTLS(fair.Limit(l, maxConnections), "", ""); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("enrolment: %w", err)
 	}
@@ -138,13 +138,13 @@ func (s *Service) answer(refused *slog.Logger, a *Authority, do func(*Authority,
 		result, err := do(a, r)
 		if err != nil {
 			host, _, _ := net.SplitHostPort(r.RemoteAddr)
-			refused.Warn("a host was refused", "host", host, "why", err)
+			refused.Warn("the enrolment service refused a request from a host", "host", host, "why", err)
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
 		if err := json.NewEncoder(w).Encode(result); err != nil {
-			s.Logger.Debug("answer a host", "host", r.RemoteAddr, "err", err)
+			s.Logger.Debug("could not send the response to a host", "host", r.RemoteAddr, "err", err)
 		}
 	}
 }
@@ -172,9 +172,9 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 	}
 	c, m, ok := find(all, func(m Member) bool { return m.Addr == from.Addr().Unmap() })
 	if !ok {
-		return nil, fmt.Errorf("no member of a cluster here has the address %v.\n"+
+		return nil, fmt.Errorf("the request came from %v, which is not the address of any cluster member.\n"+
 			"If `solovip init` was given a wrong address for this host, and another node has already joined the witness, "+
-			"run `solovip member replace NAME NAME %[1]v` on that node, with this host's node name as NAME both times. "+
+			"run `solovip member replace NAME NAME %[1]v` on that node, with the joining host's node name as NAME both times. "+
 			"Then run `solovip invite` on the witness.\n"+
 			"If there is no witness, or no node has joined it yet, run `solovip init` again with the right address, "+
 			"and follow its advice.\n"+

@@ -39,7 +39,7 @@ func ParseToken(text string) (Token, error) {
 	parts := strings.Split(strings.TrimSpace(text), "/")
 	if version, numbered := strings.CutPrefix(parts[0], "format="); numbered {
 		if _, err := format.Parse(version); err != nil {
-			return t, fmt.Errorf("the join token: %w", err)
+			return t, fmt.Errorf("cannot read the join token: %w", err)
 		}
 		parts = parts[1:]
 	}
@@ -73,7 +73,7 @@ type invitation struct {
 func (a *Authority) Invite(server netip.AddrPort, now time.Time, lasts time.Duration, guests ...netip.Addr) (Token, error) {
 	t := Token{Server: server, Fingerprint: sha256.Sum256(a.cert.Raw)}
 	if _, err := rand.Read(t.Secret[:]); err != nil {
-		return t, fmt.Errorf("draw a token: %w", err)
+		return t, fmt.Errorf("cannot generate a join token: %w", err)
 	}
 	hash := sha256.Sum256(t.Secret[:])
 	next := invitation{hash[:], now.Add(lasts), map[netip.Addr]time.Time{}}

@@ -13,9 +13,9 @@ var whence = map[string]string{ //nolint:gochecknoglobals // a table
 	"GROUP":          "'solovip status' shows the resource groups",
 	"GROUP|SERVICE":  "'solovip status' shows the resource groups and their services",
 	"ADDRESS[:PORT]": "'solovip lvs list' shows the real servers",
-	"NAME=ADDRESS":   "for instance lb01=10.0.0.11 lb02=10.0.0.12",
+	"NAME=ADDRESS":   "for example lb01=10.0.0.11 lb02=10.0.0.12",
 	"OLD":            "'solovip member list' shows the members",
-	"TOKEN":          "'solovip init' or 'solovip invite' prints one on the witness host",
+	"TOKEN":          "'solovip init' or 'solovip invite' prints a join token on the witness host",
 }
 
 // checkArguments refuses a command line with too few or too many arguments. The ArgsUsage of the command says which it takes:
@@ -44,7 +44,7 @@ func checkArguments(c *cli.Context) error {
 	case len(wanted) == 0:
 		return cli.Exit(fmt.Sprintf("unexpected argument %q: '%s --help' shows the usage", given[0], c.Command.HelpName), exitUsage)
 	}
-	text := fmt.Sprintf("say '%s %s'", c.Command.HelpName, c.Command.ArgsUsage)
+	text := fmt.Sprintf("wrong arguments; the usage is '%s %s'", c.Command.HelpName, c.Command.ArgsUsage)
 	if more := whence[strings.Trim(wanted[0], "[]")]; more != "" {
 		text += ": " + more
 	}

@@ -61,14 +61,14 @@ func timingCommand() *cli.Command {
 				text = "this file has no cluster block, so solovip runs plain VRRP (mode vrrp), and there is no lease timing to show\n"
 			}
 			if cfg.Cluster != nil && len(cfg.Instances) == 0 && (cfg.Witness == nil || cfg.Witness.Timing.Name == "auto") {
-				text += "these figures assume advert_int 1, because this file has no vrrp_instance; run this command on a node for the " +
-					"real ones"
+				text += "these figures assume advert_int 1, because this file has no vrrp_instance; " +
+					"run this command on a node to get the real figures\n"
 			}
 			text += takeoverText(settings.Takeovers(cfg, fastest))
 			if cfg.Cluster != nil && slices.ContainsFunc(cfg.Guards, func(g config.Guard) bool { return !g.Always && !g.MayOverlap }) {
-				text += "guarded services start later, because the previous holder may still be stopping them: by up to their " +
-					"kill_timeout plus half a second, or by their stop_timeout if only that is set. Add `may_overlap` to a guard to " +
-					"skip this wait"
+				text += "guarded services start later, because the previous holder may still be stopping them. " +
+					"The delay is at most their kill_timeout plus half a second, or their stop_timeout if only that is set. " +
+					"Add `may_overlap` to a guard to skip this wait\n"
 			}
 			if cfg.Cluster != nil && cfg.Fencing.Watchdog.Mode != config.WatchdogOff {
 				more, err := watchdogText(cfg)
@@ -85,10 +85,11 @@ func timingCommand() *cli.Command {
 
 // timingText returns the numbers under the names that docs/internals/safety.md uses.
 func timingText(t witness.Timing) string {
-	return fmt.Sprintf(`P  %-6v  renew: from one renewal to the next
-R  %-6v  hold: how long a renewal lets the holder serve
-L  %-6v  wait: how long a candidate waits
-X  %-6v  late: how late the stop can be
+	return fmt.Sprintf(`P  %-6v  renew: the interval between two renewals of the permission
+R  %-6v  hold: how long the holder may keep the VIP after a renewal
+L  %-6v  wait: how long a backup waits after the last renewal before it takes over
+X  %-6v  late: how much later than planned the VIP may actually be blocked
+To be safe, L must cover R and X, plus the drift between two hosts' clocks (rho, 1 %%):
 L >= (R + X)(1 + 2 rho): %v >= %v
 `, t.Renew, t.Hold, t.Wait, t.Late, t.Wait, witness.WaitFor(t.Hold, t.Late))
 }
@@ -98,11 +99,11 @@ func followText(t witness.Timing) string {
 	text := ""
 	if t.Quickens() {
 		text = fmt.Sprintf("these figures are the best case, with a fast network and a kernel that blocks the VIP on time; until a "+
-			"node has measured both, it uses the timing %v", t)
+			"node has measured both, it uses the timing %v (renew/hold/wait)\n", t)
 	}
 	if t.Follow != 0 {
-		text += fmt.Sprintf("if renewals are slow, solovip automatically lengthens the timing, up to %v; `solovip status --verbose` "+
-			"shows the current values", t.Slowest())
+		text += fmt.Sprintf("if renewals are slow, solovip automatically lengthens the timing, up to %v (renew/hold/wait); "+
+			"`solovip status --verbose` shows the current values\n", t.Slowest())
 	}
 	return text
 }
@@ -113,7 +114,7 @@ func takeoverText(all []settings.Takeover) string {
 	for _, x := range all {
 		fmt.Fprintf(&text, "%s is taken over %v after its holder loses power", x.Instance, x.Expected)
 		if x.Expected != x.VRRPAlone {
-			fmt.Fprintf(&text, " (by VRRP alone: %v)", x.VRRPAlone)
+			fmt.Fprintf(&text, " (with VRRP alone: %v)", x.VRRPAlone)
 		}
 		text.WriteByte('\n')
 	}
@@ -126,15 +127,18 @@ func watchdogText(cfg *config.Config) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text := fmt.Sprintf("T  %-6v  watchdog: from the last keepalive to the reset\n", timeout)
+	text := fmt.Sprintf("T  %-6v  watchdog: the time from the last keepalive until the machine is reset\n", timeout)
 	switch {
 	case most == 0:
-		return text + "no guarded service depends on the watchdog to stop it, so T has no upper limit\n", nil
+		return text + "no guarded service depends on the watchdog to stop it, so the watchdog timeout T has no upper limit\n", nil
 	case timeout > most:
-		return text + fmt.Sprintf("T <= R + X + G - P, G being how long the guarded services take to stop: %v is MORE than %v\n"+
-			"A watchdog counts whole seconds, so another node could start the guarded services first: raise hold, or the guards' kill_timeout.\n", timeout, most), nil
+		return text + fmt.Sprintf("T <= R + X + G - P, where G is the time that the guarded services take to stop: "+
+			"%v is MORE than %v\nThe watchdog timeout has to be a whole number of seconds, and is therefore too long: "+
+			"another node could start the guarded services before this machine is reset. Raise hold, "+
+			"or the guards' kill_timeout.\n", timeout, most), nil
 	}
-	return text + fmt.Sprintf("T <= R + X + G - P, G being how long the guarded services take to stop: %v <= %v\n", timeout, most), nil
+	return text + fmt.Sprintf("The watchdog must reset this machine before another node starts the guarded services, "+
+		"which take the time G to stop:\nT <= R + X + G - P: %v <= %v\n", timeout, most), nil
 }
 
 // checkWatchdog adds a finding if no watchdog can have a timeout that is short enough.
@@ -145,8 +149,8 @@ func checkWatchdog(cfg *config.Config, report *config.Report) {
 	}
 	f := config.Finding{
 		Pos: cfg.Fencing.Pos, Severity: config.Warning,
-		Text: fmt.Sprintf("the watchdog timeout must be at least %v, but this timing allows at most %v: the watchdog could reset "+
-			"this machine only after another node has started the guarded services", timeout, most),
+		Text: fmt.Sprintf("the watchdog timeout must be at least %v, but this timing allows at most %v: "+
+			"another node could start the guarded services before the watchdog has reset this machine", timeout, most),
 		Remedy: "raise hold in the witness's timing, or the guards' kill_timeout: `solovip config timing` shows the calculation",
 	}
 	if cfg.Fencing.Watchdog.Mode == config.WatchdogRequired {
@@ -233,8 +237,8 @@ func printFindings(c *cli.Context, file string, opt config.Options) (*config.Con
 	if !report.HasErrors() && site.Cluster == nil && site.Static.Empty() && len(site.Instances)+len(site.Virtual.Servers)+len(site.BFDInstances) == 0 {
 		report.Add(config.Finding{
 			Pos: config.Pos{File: file, Line: 1, Col: 1}, Severity: config.Warning,
-			Text: "there is nothing to run: no vrrp_instance and no virtual_server", Remedy: "check that this is the right file, and " +
-				"check its include lines and @ conditions",
+			Text:   "there is nothing to run: the configuration has no vrrp_instance and no virtual_server",
+			Remedy: "check that this is the right file, and check its include lines and @ conditions",
 		})
 		report.Findings[len(report.Findings)-1].Line = "" // it may have a password
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/lvs"
 )
@@ -19,7 +20,9 @@ import (
 const quietFor = 2 * time.Second
 
 func lvsDrainCommand() *cli.Command {
-	waitFlag := &cli.DurationFlag{Name: "wait", Usage: "wait for up to `DURATION` until the server gets no more packets, such as 10m"}
+	waitFlag := &cli.DurationFlag{
+		Name: "wait", Usage: "wait for up to `DURATION` (such as 10m) until the server gets no more packets",
+	}
 	return &cli.Command{
 		Name:      "drain",
 		ArgsUsage: "ADDRESS[:PORT]",
@@ -120,7 +123,7 @@ func stillThere(before, now lvs.Connections) string {
 		}
 	}
 	if now.PacketsIn > before.PacketsIn {
-		parts = append(parts, fmt.Sprintf("traffic (%d packets in %v)", now.PacketsIn-before.PacketsIn, quietFor))
+		parts = append(parts, fmt.Sprintf("traffic (%d packets in %s)", now.PacketsIn-before.PacketsIn, quote.Duration(quietFor)))
 	}
 	return strings.Join(parts, ", ")
 }

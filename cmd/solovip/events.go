@@ -37,7 +37,7 @@ func eventsCommand() *cli.Command {
 			launch.StateDirFlag(),
 			&cli.StringFlag{Name: "since", Usage: "show only events since `WHEN`, written as for journalctl: 90m, 7d, yesterday, " +
 				"03:00, 2026-11-21 03:00"},
-			&cli.StringFlag{Name: "claim", Usage: "only events about the resource group `GROUP`"},
+			&cli.StringFlag{Name: "claim", Usage: "show only events about the resource group `GROUP`"},
 			&cli.BoolFlag{Name: "follow", Usage: "keep printing new events until interrupted"},
 			&cli.BoolFlag{Name: "json", Usage: "print this member's own events, one JSON object per line"},
 			&cli.BoolFlag{Name: "merged", Usage: "with --json: print the history of the whole cluster, like the text output"},

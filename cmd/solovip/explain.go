@@ -55,5 +55,6 @@ func isMember(claim status.Claim, name string) error {
 	for _, l := range claim.IfLost {
 		names = append(names, l.Member)
 	}
-	return cli.Exit(fmt.Sprintf("there is no member %q: --if-lost takes one of %s", name, strings.Join(names, ", ")), exitUsage)
+	return cli.Exit(fmt.Sprintf("there is no member %q: the value of --if-lost must be one of %s",
+		name, strings.Join(names, ", ")), exitUsage)
 }

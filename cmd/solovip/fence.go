@@ -88,7 +88,7 @@ func fenceHistoryCommand() *cli.Command {
 			&cli.StringFlag{Name: "claim", Usage: "show only the fencings of the resource group `GROUP`"},
 			&cli.StringFlag{Name: "since", Usage: "show only the fencings since `WHEN`, written as for journalctl: 90m, 7d, yesterday, " +
 				"03:00, 2026-11-21 03:00"},
-			&cli.BoolFlag{Name: "json", Usage: "print one JSON object per line, as in the fencing history"},
+			&cli.BoolFlag{Name: "json", Usage: "print one JSON object per line, as stored in the fencing history file"},
 		},
 		Action: func(c *cli.Context) error {
 			since, err := sinceWhen(c.String("since"), time.Now())
@@ -154,7 +154,7 @@ func fenceNowCommand() *cli.Command {
 				return err
 			}
 			effect := fmt.Sprintf("This node will release %s immediately: it will block and remove the VIPs, and stop the guarded "+
-				"services. It will not take them again until you run `solovip fence clear %s`.",
+				"services. It will not take the VIPs again until you run `solovip fence clear %s`.",
 				claim, shellword.Quote(claim))
 			if err := confirm(c, effect); err != nil {
 				return err
@@ -199,7 +199,7 @@ func fenceClearCommand() *cli.Command {
 func fenceSelftestCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "selftest",
-		Flags: []cli.Flag{&cli.IntFlag{Name: "rounds", Value: 3, Usage: "freeze `N` times"}},
+		Flags: []cli.Flag{&cli.IntFlag{Name: "rounds", Value: 3, Usage: "freeze the test daemon `N` times"}},
 		Action: func(c *cli.Context) error {
 			rounds := max(1, c.Int("rounds"))
 			return selftest.Run(c.Context, selftest.Options{

@@ -78,7 +78,7 @@ func reportRepeatedFlag(command *cli.Command, flag cli.Flag, errOut io.Writer) e
 		return nil
 	}
 	if command.Name == "init" && name == "check" {
-		const text = "--check takes only one URL: add further checks to solovip.conf afterwards, as docs/tasks/health.md describes"
+		const text = "--check accepts only one URL: add further checks to solovip.conf afterwards, as docs/tasks/health.md describes"
 		return cli.Exit(text, exitUsage)
 	}
 	_, err := fmt.Fprintf(errOut, "warning: --%s is given more than once, and only its last value is used\n", name)

@@ -12,7 +12,7 @@ func TestFlagValuesAreReadAsTheyAreMeant(t *testing.T) {
 		{"guard pause --for=1d VI_1", "guard pause --for=24h0m0s VI_1", ""},
 		{"handover --to a --to a", "handover --to a --to a", ""},
 		{"handover --to a --to b", "handover --to a --to b", "--to is given more than once"},
-		{"init --check http://127.0.0.1/ --check tcp://127.0.0.1:25", "", "--check takes only one URL"},
+		{"init --check http://127.0.0.1/ --check tcp://127.0.0.1:25", "", "--check accepts only one URL"},
 		{"ok-to-stop --wait soon", "", "is not a duration"},
 	} {
 		var said strings.Builder

@@ -49,7 +49,8 @@ func genhashCommand() *cli.Command {
 				err = printPage(c.App.Writer, page)
 			}
 			if c.Bool("fail") && page.Status/100 != 2 {
-				return errors.Join(err, fmt.Errorf("%v answers %q for %s: see the log of that server", checker.Target, page.StatusText, c.String("url")))
+				return errors.Join(err, fmt.Errorf("%v returned the status %q for %s: see the log of that server",
+					checker.Target, page.StatusText, c.String("url")))
 			}
 			_, last := fmt.Fprintf(c.App.Writer, "%s\n", page.Digest)
 			return errors.Join(err, last)
@@ -75,17 +76,18 @@ func genhashChecker(c *cli.Context) (virtual.Checker, error) {
 	case port == 0 || port > 65535:
 		return virtual.Checker{}, fmt.Errorf("port %d is not between 1 and 65535", port)
 	case version < 0:
-		return virtual.Checker{}, fmt.Errorf("protocol %q: write 1.0, 1.0c, 1.1, or 2 with -S", c.String("protocol"))
+		return virtual.Checker{}, fmt.Errorf("unknown protocol %q: use 1.0, 1.0c, 1.1, or 2 with -S", c.String("protocol"))
 	case check.Version == virtual.HTTP2 && check.TLS == nil:
 		return virtual.Checker{}, errors.New("protocol 2 needs TLS: add -S")
 	case !strings.HasPrefix(check.URLs[0].Path, "/"):
-		return virtual.Checker{}, fmt.Errorf("invalid url %q: write only the path of the page, such as /index.html", check.URLs[0].Path)
+		return virtual.Checker{}, fmt.Errorf("invalid url %q: specify only the path of the page, such as /index.html",
+			check.URLs[0].Path)
 	case uint64(c.Uint("fwmark")) > 1<<32-1:
-		return virtual.Checker{}, fmt.Errorf("fwmark %d is more than 4294967295", c.Uint("fwmark"))
+		return virtual.Checker{}, fmt.Errorf("fwmark %d is too large: the maximum is 4294967295", c.Uint("fwmark"))
 	}
 	addresses, err := net.DefaultResolver.LookupNetIP(c.Context, "ip", c.String("server"))
 	if err != nil {
-		return virtual.Checker{}, fmt.Errorf("server %s: %w", c.String("server"), err)
+		return virtual.Checker{}, fmt.Errorf("cannot resolve the server %s: %w", c.String("server"), err)
 	}
 	return virtual.Checker{
 		Check: check, Target: netip.AddrPortFrom(addresses[0].Unmap(), uint16(port)),

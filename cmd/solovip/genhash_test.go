@@ -75,10 +75,10 @@ func TestGenhashRefuses(t *testing.T) {
 	}{
 		{"-u /", exitUsage, "add -s ADDRESS"},
 		{"-s 127.0.0.1 -p 0", exitUsage, "port 0 is not between 1 and 65535"},
-		{"-s 127.0.0.1 -P 3", exitUsage, "write 1.0, 1.0c, 1.1, or 2 with -S"},
+		{"-s 127.0.0.1 -P 3", exitUsage, "use 1.0, 1.0c, 1.1, or 2 with -S"},
 		{"-s 127.0.0.1 -P 2", exitUsage, "add -S"},
-		{"-s 127.0.0.1 -u index.html", exitUsage, "write only the path of the page"},
-		{"-s 127.0.0.1 -m 4294967296", exitUsage, "fwmark 4294967296 is more than"},
+		{"-s 127.0.0.1 -u index.html", exitUsage, "specify only the path of the page"},
+		{"-s 127.0.0.1 -m 4294967296", exitUsage, "fwmark 4294967296 is too large"},
 		{"-s 127.0.0.1 -S -p " + fmt.Sprint(addr.Port()), exitFailed, "TLS with " + addr.String()},
 	} {
 		var out, errOut bytes.Buffer

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/daemon/stoptime"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
@@ -102,7 +103,7 @@ func signum(c *cli.Context) error {
 		"STOP": syscall.SIGTERM, "RELOAD": syscall.SIGHUP, "DATA": syscall.SIGUSR1, "STATS": syscall.SIGUSR2, "STATS_CLEAR": launch.SigStatsClear, "JSON": launch.SigJSON,
 	}[c.String(launch.SignumFlag)]
 	if !known {
-		return cli.Exit(fmt.Sprintf("unknown signal %q: write STOP, RELOAD, DATA, STATS, STATS_CLEAR or JSON",
+		return cli.Exit(fmt.Sprintf("unknown signal %q: use STOP, RELOAD, DATA, STATS, STATS_CLEAR or JSON",
 			c.String(launch.SignumFlag)), exitUsage)
 	}
 	_, err := fmt.Fprintln(c.App.Writer, int(number))
@@ -152,8 +153,8 @@ func takeOver(c *cli.Context) error {
 			continue
 		}
 		if late {
-			return fmt.Errorf("the live upgrade timed out: process %d has not been replaced within %v; see its log",
-				old, time.Since(began).Round(time.Second))
+			return fmt.Errorf("the live upgrade timed out: process %d has not been replaced within %s; see its log",
+				old, quote.Duration(time.Since(began)))
 		}
 	}
 }
@@ -230,7 +231,7 @@ func reload(c *cli.Context) error {
 	asked := cmp.Or(waits, before.Reload, &status.Reload{}).Asked
 	for {
 		if !wait.Pause(ctx, lookPause(before)) {
-			return fmt.Errorf("the node has not finished the reload within %v: see its log", reloaded)
+			return fmt.Errorf("the node has not finished the reload within %s: see its log", quote.Duration(reloaded))
 		}
 		now, err := client.Snapshot(ctx)
 		switch r := cmp.Or(control.Excused(err), now.Reload); {
@@ -277,7 +278,8 @@ func guardianOf(worker int) (int, error) {
 		return 0, fmt.Errorf("cannot inspect process %d: %w", worker, err)
 	}
 	if !slices.Contains(args, "--"+launch.WorkerFlag) {
-		return 0, fmt.Errorf("process %d is not a solovip worker process", worker)
+		return 0, fmt.Errorf("cannot signal the node: process %d, which owns the run directory, "+
+			"is not a child process of solovip's supervisor", worker)
 	}
 	stat, err := process.Stat()
 	if err != nil {

@@ -98,10 +98,10 @@ func (m *move) follow(s status.Snapshot) (outcome string, over bool) {
 	case m.startsOn != "":
 		return m.followService(s, claim)
 	case m.left && claim.Phase == status.Held:
-		m.err = fmt.Errorf("%s has come back to this node: 'solovip status' says why", m.claim)
+		m.err = fmt.Errorf("the handover did not last, and this node holds %s again: 'solovip status' says why", m.claim)
 		return "", true
 	case slices.ContainsFunc(s.Peers, m.isBackAt):
-		m.err = fmt.Errorf("%s has come back to %s: 'solovip status' says why", m.claim, m.from)
+		m.err = fmt.Errorf("the handover did not last, and %s has moved back to %s: 'solovip status' says why", m.claim, m.from)
 		return "", true
 	}
 	_, atPeer := moved(s, m.claim)

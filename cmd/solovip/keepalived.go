@@ -96,7 +96,7 @@ func prepareDaemon(c *cli.Context, args []string, by config.Options) (done bool,
 		return false, err
 	}
 	if pid := keepalived.Running(places.PID); pid != 0 { // no error, as in keepalived
-		_, err := fmt.Fprintf(c.App.ErrWriter, "daemon is already running: %s names process %d\n", places.PID, pid)
+		_, err := fmt.Fprintf(c.App.ErrWriter, "daemon is already running: %s contains the process ID %d\n", places.PID, pid)
 		return true, err
 	}
 	if pid, err := control.Owner(places.RunDir); err == nil {

@@ -76,7 +76,7 @@ func lvsWeightCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			weight, err := strconv.Atoi(c.Args().Get(1))
 			if err != nil || weight < 0 || weight > lvs.MaxWeight {
-				return cli.Exit(fmt.Sprintf("%q is not a valid weight: write a number from 0 to %d",
+				return cli.Exit(fmt.Sprintf("%q is not a valid weight: use a number from 0 to %d",
 					c.Args().Get(1), lvs.MaxWeight), exitUsage)
 			}
 			return sayOf(c, lvs.Override{Kind: lvs.OverrideWeight, Weight: weight})
@@ -91,7 +91,7 @@ func realServerOf(word string) (netip.AddrPort, error) {
 	}
 	addr, err := netip.ParseAddr(word)
 	if err != nil {
-		return netip.AddrPort{}, cli.Exit(fmt.Sprintf("%q is not a valid real server: write ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT",
+		return netip.AddrPort{}, cli.Exit(fmt.Sprintf("%q is not a valid real server: use ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT",
 			word), exitUsage)
 	}
 	return netip.AddrPortFrom(addr, 0), nil
@@ -148,7 +148,7 @@ func lvsOf(ctx context.Context, runDir string) lvsStanding {
 func (l lvsStanding) text(width int) string {
 	switch {
 	case l.err != nil:
-		return fmt.Sprintf("balances NOT KNOWN: %v\n", l.err)
+		return fmt.Sprintf("the state of the virtual servers is NOT KNOWN: %v\n", l.err)
 	case l.snap != nil:
 		return text.LVSStatus(*l.snap, width)
 	}

@@ -22,7 +22,7 @@ func tryChecks(c *cli.Context) error {
 		return err
 	}
 	cfg, findings := config.Load(file, opt)
-	errs := fmt.Sprintf("%s has errors, or cannot be read: 'solovip config check %s' says more", file, file)
+	errs := fmt.Sprintf("%s has errors, or cannot be read: 'solovip config check %s' shows the details", file, file)
 	switch {
 	case findings.HasErrors() && (cfg == nil || cfg.Start() != nil || len(cfg.Virtual.Servers) == 0):
 		return cli.Exit(errs, exitUsage)

@@ -130,7 +130,8 @@ func noCommand(c *cli.Context) error {
 		name = c.App.Name
 	}
 	if c.Args().Present() {
-		return cli.Exit(fmt.Sprintf("there is no command '%s %s': '%s --help' lists them", name, c.Args().First(), name), exitUsage)
+		return cli.Exit(fmt.Sprintf("there is no command '%s %s': '%s --help' lists the commands",
+			name, c.Args().First(), name), exitUsage)
 	}
 	if name == c.App.Name {
 		return cli.ShowAppHelp(c)

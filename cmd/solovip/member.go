@@ -79,9 +79,10 @@ func listMembers(c *cli.Context) error {
 	}
 	heard := map[string]string{}
 	for _, p := range s.Peers {
-		heard[p.Name] = map[bool]string{true: "heard", false: "UNREACHABLE"}[p.Heard]
+		heard[p.Name] = map[bool]string{true: "reachable", false: "UNREACHABLE"}[p.Heard]
 	}
-	if _, err := fmt.Fprintf(c.App.Writer, "epoch %d, mode %s\n", s.Members.Epoch, s.Mode); err != nil {
+	if _, err := fmt.Fprintf(c.App.Writer, "epoch %d (the version of the member list), mode %s\n",
+		s.Members.Epoch, s.Mode); err != nil {
 		return err
 	}
 	for _, m := range s.Members.List {
@@ -116,8 +117,8 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 		witness = witness || before.Witness
 		last.Add.Witness = last.Add.Witness || len(wanted) > 1 && before.Witness // a replacement has the role of the old member
 		if s.Members != nil && s.Members.Has(last.Add) {
-			return cli.Exit(fmt.Sprintf("%v is a member already, with this address, so there is nothing to replace. If you have "+
-				"replaced the machine, just start solovip on the new one", last.Add), exitUsage)
+			return cli.Exit(fmt.Sprintf("%v is already a member with this address, so there is nothing to replace. "+
+				"If you have replaced the machine, just start solovip on the new one", last.Add), exitUsage)
 		}
 		if err := confirm(c, leaves(s, before, last.Add)); err != nil {
 			return err
@@ -138,11 +139,11 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 		for _, step := range wanted {
 			done = append(done, step.String())
 		}
-		return fmt.Sprintf("members changed (epoch %d): %s", s.Members.Epoch, strings.Join(done, ", ")), true
+		return fmt.Sprintf("members changed (epoch %d of the member list): %s", s.Members.Epoch, strings.Join(done, ", ")), true
 	})
 	if errors.Is(err, errUnfinished) {
-		return fmt.Errorf("%w. The change was abandoned, unless another member had already accepted it and its answer is delayed. Run "+
-			"`solovip member list` to see the current members", err)
+		return fmt.Errorf("%w. The change was abandoned. It may still take effect if another member has already accepted it and "+
+			"that member's answer is delayed. Run `solovip member list` to see the current members", err)
 	}
 	if err != nil {
 		return err
@@ -154,7 +155,7 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 		if gone := wanted[0].Remove; gone != "" && last.Add.Name != "" && last.Add.Name != gone {
 			text += fmt.Sprintf("\nThe host at %v needs a certificate for the name %s:\n"+
 				"  1. Run `solovip invite` on the witness.\n"+
-				"  2. Run the `solovip join` command that it prints on that host.",
+				"  2. On the new host, run the `solovip join` command that `solovip invite` prints.",
 				last.Add.Address, last.Add.Name)
 		}
 	}
@@ -173,8 +174,8 @@ func awaited(c *cli.Context, next arbiter.Member) error {
 		return nil
 	}
 	if err := provision.Probe(c.Context, netip.AddrPortFrom(next.Address, cfg.Cluster.MeshPort).String(), 2*time.Second); err != nil {
-		return fmt.Errorf("nothing was changed: a cluster of two voters needs both, and %s does not answer. First start solovip on "+
-			"that host, with all members in its cluster block: %w", next.Name, err)
+		return fmt.Errorf("nothing was changed: a cluster of two members in mode quorum needs both to be running, "+
+			"and %s does not answer. First start solovip on that host, with all members in its cluster block: %w", next.Name, err)
 	}
 	return nil
 }
@@ -202,7 +203,7 @@ func leaves(s status.Snapshot, gone status.Member, next arbiter.Member) string {
 	case next.Name == gone.Name:
 		return fmt.Sprintf("%s will hand over its VIPs, and rejoin from the address %v.", gone.Name, next.Address)
 	case gone.Witness && s.Mode == arbiter.ModeQuorum.String():
-		text = fmt.Sprintf("The witness %s will no longer vote, so decisions will need a majority of the remaining %d voters.",
+		text = fmt.Sprintf("The witness %s will no longer vote, so decisions will need a majority of the remaining %d voting members.",
 			gone.Name, len(s.Members.List)-1)
 	case gone.Witness:
 		return gone.Name + " is a witness. Without it, nodes that are cut off from each other cannot relay messages through it. Its " +
@@ -221,14 +222,15 @@ func resetMembers(c *cli.Context) error {
 		return err
 	}
 	off := unheard(s, "")
-	whom, how := "every host that was a member", "is off"
+	whom, how := "every host that was a member", "is powered off"
 	if len(off) > 0 {
 		whom = strings.Join(off, " and ") + ", and " + whom + ","
 	}
 	if s.Members == nil {
 		how += ", or was restarted in mode " + s.Mode + " too"
 	}
-	if err := confirm(c, resets(s)+"You confirm that "+whom+" "+how+". If one of them still serves, there will be two holders."); err != nil {
+	if err := confirm(c, resets(s)+"You confirm that "+whom+" "+how+". If one of them still holds a VIP, "+
+		"there will be two holders."); err != nil {
 		return err
 	}
 	return operate(c, func(ctx context.Context, client *control.Client) (string, error) {

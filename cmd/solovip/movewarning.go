@@ -34,7 +34,7 @@ func moveWarning(s status.Snapshot, claim, to string) string {
 	if len(barred) == 0 {
 		return "" // in plain VRRP the other nodes are not known
 	}
-	return fmt.Sprintf(" NO other node is ready for %s, so it may be DOWN (%s).", claim, strings.Join(barred, "; "))
+	return fmt.Sprintf(" NO other node is ready to take over %s, so its VIPs may go DOWN (%s).", claim, strings.Join(barred, "; "))
 }
 
 // standbyWarning does the same for all claims that this node holds.
@@ -51,7 +51,8 @@ func standbyWarning(s status.Snapshot) string {
 	}
 	const shown = 3
 	if len(all) > shown {
-		all = append(all[:shown], fmt.Sprintf(" %d more may get no service: see 'solovip status'.", len(all)-shown))
+		all = append(all[:shown], fmt.Sprintf(" Clients of %d more resource groups may get no service: see 'solovip status'.",
+			len(all)-shown))
 	}
 	return strings.Join(all, "")
 }

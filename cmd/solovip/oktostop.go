@@ -17,8 +17,8 @@ import (
 func okToStopCommand() *cli.Command {
 	return &cli.Command{
 		Name: "ok-to-stop",
-		Flags: []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "wait", Usage: "wait for up to `DURATION` until this host can " +
-			"be stopped, such as 10m"}},
+		Flags: []cli.Flag{launch.RunDirFlag(), &cli.DurationFlag{Name: "wait", Usage: "wait for up to `DURATION` (such as 10m) " +
+			"until this host can be stopped"}},
 		Action: func(c *cli.Context) error {
 			for end := time.Now().Add(c.Duration("wait")); ; {
 				stop, err := stopOfThisHost(c)
@@ -56,7 +56,8 @@ func warnOfUnloadedEdit(c *cli.Context) {
 	}
 }
 
-var errCannotTell = errors.New("the running daemon is too old to answer this: upgrade it, or wait until `solovip status` exits with 0")
+var errCannotTell = errors.New("the running daemon is too old to support ok-to-stop: upgrade it, " +
+	"or wait until `solovip status` exits with 0")
 
 // stopOfThisHost asks the node or the witness here. A witness can be stopped if each of its clusters can do without it.
 func stopOfThisHost(c *cli.Context) (*status.Stop, error) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
@@ -25,7 +26,8 @@ import (
 // permission.ChangeWithin. The time in which guarded services stop does not count.
 const moveLimit = 30 * time.Second
 
-var errUnfinished = fmt.Errorf("not finished after %v: 'solovip status' shows the current state", moveLimit)
+var errUnfinished = fmt.Errorf("the operation has not finished after %s: 'solovip status' shows the current state",
+	quote.Duration(moveLimit))
 
 // whatMoves begins the question before a handover.
 func whatMoves(s status.Snapshot, claim string) string {
@@ -109,13 +111,13 @@ func takeCommand() *cli.Command {
 			off := unheard(s, claim)
 			effect := fmt.Sprintf("This node will take %s. All other members are reachable.", claim)
 			if len(off) > 0 {
-				effect = fmt.Sprintf("This node will take %s. You confirm that these hosts are powered off, or hold no VIP: %s. If one "+
-					"of them still serves, there will be two holders.",
+				effect = fmt.Sprintf("This node will take %s. You confirm that these hosts are powered off, or hold no VIP: %s. "+
+					"If one of them still holds a VIP, there will be two holders.",
 					claim, strings.Join(off, ", "))
 			}
 			if slices.ContainsFunc(s.Claims, func(of status.Claim) bool { return of.Name == claim && of.StartsInMS > 0 }) && len(off) > 0 {
 				effect = fmt.Sprintf("This node will start the guarded services of %s now. You confirm that these hosts are powered "+
-					"off: %s. If one of them is on, a service may run twice.",
+					"off: %s. If one of them is still powered on, a service may run on two nodes at once.",
 					claim, strings.Join(off, ", "))
 			}
 			if err := confirm(c, effect); err != nil {
@@ -138,7 +140,8 @@ func take(c *cli.Context, r control.TakeRequest) error {
 			case claim.Phase == status.Held:
 				return r.Claim + " is held by this node", true
 			case claim.Undecided:
-				undecided = fmt.Errorf("%s is not served yet, because a node that is off may have newer data. Only if this node has the newest data, run: solovip guard clear %s",
+				undecided = fmt.Errorf("%s is not served yet, because a powered-off node may have newer data. "+
+					"Only if this node has the newest data, run: solovip guard clear %s",
 					r.Claim, shellword.Quote(r.Claim))
 				return "", true
 			}
@@ -176,7 +179,7 @@ func trustWitnessCommand() *cli.Command {
 		Flags: []cli.Flag{launch.RunDirFlag(), yesFlag()},
 		Action: func(c *cli.Context) error {
 			if err := confirm(c, "You confirm that every node that 'solovip status' does not show as reachable is powered off, or "+
-				"holds no VIP. If one of them still serves, there will be two holders."); err != nil {
+				"holds no VIP. If one of them still holds a VIP, there will be two holders."); err != nil {
 				return err
 			}
 			return operate(c, func(ctx context.Context, client *control.Client) (string, error) {
@@ -197,7 +200,7 @@ func holdsNothing(s status.Snapshot) (string, bool) {
 			return "", false
 		}
 	}
-	return "this node holds nothing", true
+	return "this node holds no VIP", true
 }
 
 func yesFlag() cli.Flag {

@@ -82,10 +82,10 @@ func TestOperatorsCommands(t *testing.T) {
 		{"refused", "handover VI_9 -y", 1, "", "solovip: there is no instance or sync group VI_9\n", 1},
 		{"nobody to ask", "handover VI_1 --to lb02", 2, "", "ask on.\nIf you confirm: VI_1 will move from this node to lb02.", 0},
 		{"the only claim needs no name", "handover --to lb02 -y", 0, "handing VI_1 over to lb02\n", "", 1},
-		{"standby on", "standby on --yes", 0, "standby\nthis node holds nothing, after ", "", 1},
+		{"standby on", "standby on --yes", 0, "standby\nthis node holds no VIP, after ", "", 1},
 		{"standby on, nobody to ask", "standby on", 2, "", "This node will hand over all its VIPs", 0},
 		{"standby off needs no yes", "standby off", 0, "standby is over\n", "", 1},
-		{"standby what", "standby maybe -y", 2, "", "say 'solovip standby on|off'", 0},
+		{"standby what", "standby maybe -y", 2, "", "the usage is 'solovip standby on|off'", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir, told := obey(t)
@@ -114,7 +114,7 @@ func TestQuestionsBeforeAMovePrintTheRanking(t *testing.T) {
 		{"handover VI_1 --to lb03", []status.Candidate{well, sick}, unserved},
 		{"standby on", []status.Candidate{well, away}, "standby off'.\n"},
 		{"standby on", []status.Candidate{sick, away}, unserved},
-		{"standby on", []status.Candidate{away}, "NO other node is ready for VI_1, so it may be DOWN (lb04: it is unreachable)."},
+		{"standby on", []status.Candidate{away}, "NO other node is ready to take over VI_1, so its VIPs may go DOWN (lb04: it is unreachable)."},
 	} {
 		snap, dir := *lease().Load(), t.TempDir()
 		snap.Claims = []status.Claim{{Name: "VI_1", Phase: status.Held, Next: c.next}}
@@ -263,7 +263,7 @@ func TestMembersOfAQuorum(t *testing.T) {
 					t.Errorf("asked %q, want %q", errOut, c.asks)
 				}
 			}
-			if _, out, _ := solovip(t, append(args, "--yes")...); !strings.Contains(out, "members changed (epoch 2)") ||
+			if _, out, _ := solovip(t, append(args, "--yes")...); !strings.Contains(out, "members changed (epoch 2 of the member list)") ||
 				strings.Contains(out, "the line `mode quorum`") != c.line {
 				t.Errorf("said %q, want it to name the line: %t", out, c.line)
 			}

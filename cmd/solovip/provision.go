@@ -70,7 +70,8 @@ func initCommand() *cli.Command {
 			},
 			&cli.StringFlag{Name: "bucket", Usage: "the `URL` of an S3 bucket to use as the tiebreaker instead of a third host"},
 			&cli.StringFlag{Name: "bucket-credentials", Usage: "with --bucket: the `FILE` with aws_access_key_id and aws_secret_access_key"},
-			&cli.StringFlag{Name: "bucket-region", Usage: "with --bucket: its `REGION` (default: the one in Amazon's URL, or us-east-1)"},
+			&cli.StringFlag{Name: "bucket-region", Usage: "with --bucket: the bucket's `REGION` (default: " +
+				"the region in an Amazon S3 URL, otherwise us-east-1)"},
 			&cli.StringFlag{Name: "bucket-ca", Usage: "with --bucket: the CA certificate `FILE` for the object store (default: this " +
 				"host's trusted CAs)"},
 		},
@@ -85,11 +86,12 @@ func initCluster(c *cli.Context, h provision.Host) error {
 	}
 	opt.Fast = c.Bool("fast")
 	if opt.Fast && (opt.Quorum || c.IsSet("bucket")) {
-		return cli.Exit("--fast is for mode lease: use it without --quorum and --bucket", exitUsage)
+		return cli.Exit("--fast works only in mode lease: use it without --quorum and --bucket", exitUsage)
 	}
 	port := c.Uint64("mesh-port")
 	if port > math.MaxUint16 || port == 0 && c.IsSet("mesh-port") || port == enrol.Port {
-		return cli.Exit(fmt.Sprintf("--mesh-port takes a port from 1 to 65535, except %d, which nodes use to join", enrol.Port), exitUsage)
+		return cli.Exit(fmt.Sprintf("--mesh-port must be a port from 1 to 65535, except %d, which nodes use to join",
+			enrol.Port), exitUsage)
 	}
 	opt.MeshPort = uint16(port)
 	var err error
@@ -105,7 +107,8 @@ func initCluster(c *cli.Context, h provision.Host) error {
 		return initWithoutWitness(c, h, opt)
 	}
 	if c.IsSet("config") {
-		return cli.Exit("--config is only for --no-witness: give it to `solovip join` on each node", exitUsage)
+		return cli.Exit("init accepts --config only with --no-witness. With a witness, "+
+			"pass --config to `solovip join` on each node", exitUsage)
 	}
 	b := config.Bucket{URL: c.String("bucket"), CredentialsFile: c.String("bucket-credentials"), Region: c.String("bucket-region"), CAFile: c.String("bucket-ca")}
 	switch {
@@ -127,7 +130,7 @@ func newNodes(args []string) (nodes []config.Member, err error) {
 			return nil, err
 		}
 		if slices.ContainsFunc(nodes, func(n config.Member) bool { return n.Name == m.Name || n.Addr == m.Addr }) {
-			return nil, fmt.Errorf("%s: another node has this name or address already", text)
+			return nil, fmt.Errorf("%s: a different node already has this name or address", text)
 		}
 		if len(nodes) > 0 && nodes[0].Addr.Unmap().Is4() != m.Addr.Unmap().Is4() {
 			return nil, fmt.Errorf("%s could not reach %s, because one has an IPv4 address and the other an IPv6 address: "+
@@ -152,12 +155,12 @@ func presetOf(c *cli.Context) (p preset.Preset, err error) {
 	}
 	id := c.Uint64("router-id")
 	if id > math.MaxUint8 || (id == 0 && c.IsSet("router-id")) {
-		return p, errors.New("--router-id takes a number from 1 to 255")
+		return p, errors.New("--router-id must be a number from 1 to 255")
 	}
 	p.RouterID = uint8(id)
 	p.Check = c.String("check")
 	if p.Check == "" && c.IsSet("check") {
-		return p, errors.New("--check is empty: write a URL such as http://127.0.0.1/")
+		return p, errors.New("--check is empty: specify a URL such as http://127.0.0.1/")
 	}
 	return p, nil
 }
@@ -165,7 +168,7 @@ func presetOf(c *cli.Context) (p preset.Preset, err error) {
 func initWithoutWitness(c *cli.Context, h provision.Host, opt provision.InitOptions) error {
 	for _, flag := range []string{"name", "address", "quorum", "fast", "bucket", "bucket-credentials", "bucket-region", "bucket-ca"} {
 		if c.IsSet(flag) {
-			return cli.Exit("--"+flag+" does not work with --no-witness: leave one of the two out", exitUsage)
+			return cli.Exit("--"+flag+" does not work with --no-witness: remove one of the two flags", exitUsage)
 		}
 	}
 	return h.InitWithoutWitness(c.Context, opt, joinOptions(c, h))
@@ -284,7 +287,7 @@ func leave(c *cli.Context, h provision.Host) error {
 		return revert(c, h)
 	}
 	if c.IsSet("config") {
-		return cli.Exit("--config is only for --to-keepalived", exitUsage)
+		return cli.Exit("--config can only be used with --to-keepalived", exitUsage)
 	}
 	s, err := snapshot(c)
 	if err != nil {

@@ -21,7 +21,7 @@ func reloadCommand() *cli.Command {
 			launch.RunDirFlag(),
 			&cli.BoolFlag{Name: "all", Usage: "reload every node, each from its own files"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "reload even if clients would lose a VIP or a service"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "only say what a reload would do"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "only show what a reload would do"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "do not shorten long lists"},
 		},
 		Action: checkAndReload,

@@ -70,8 +70,8 @@ func askToReloadAll(c *cli.Context, request control.ReloadAllRequest) (control.R
 	}
 	result, err := client.ReloadAll(c.Context, request)
 	if errors.Is(err, control.ErrUnreachable) && running.Version != version {
-		err = fmt.Errorf("%w. The daemon is running a different version (%s): run `solovip reload` on each node, the holder last",
-			err, running.Version)
+		err = fmt.Errorf("%w. The daemon is running a different version (%s): "+
+			"run `solovip reload` on each node, ending with the holder", err, running.Version)
 	}
 	return result, err
 }
@@ -105,7 +105,7 @@ func statesText(nodes []control.NodeReload) string {
 func reloadBy(guardianPID int) func() error {
 	return func() error {
 		if os.Getppid() != guardianPID {
-			return errors.New("its supervisor has died")
+			return errors.New("solovip's supervisor process has died, so the reload cannot be started")
 		}
 		return syscall.Kill(guardianPID, syscall.SIGHUP)
 	}

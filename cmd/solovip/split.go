@@ -19,6 +19,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/lab/split"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
@@ -41,13 +42,14 @@ func splitCommand() *cli.Command {
 				"(except SSH), arp, all (ip and arp)"},
 			&cli.StringSliceFlag{Name: "peer", Usage: "drop traffic between this host and `HOST`: an address, a member name or a DNS " +
 				"name; may be repeated"},
-			&cli.DurationFlag{Name: "for", Usage: "drop traffic for `TIME`, such as 30s; the kernel then ends the cut, even if this " +
-				"command has died"},
-			&cli.BoolFlag{Name: "long", Usage: fmt.Sprintf("allow a cut longer than %v", split.LongAfter)},
-			&cli.StringFlag{Name: "direction", Value: string(split.Both), Usage: "the `WAY` in which the dropped packets travel: in, " +
-				"out or both"},
+			&cli.DurationFlag{Name: "for", Usage: "drop traffic for `TIME`, such as 30s; the kernel then restores the traffic, " +
+				"even if this command has died"},
+			&cli.BoolFlag{Name: "long", Usage: fmt.Sprintf("allow traffic to be dropped for longer than %s",
+				quote.Duration(split.LongAfter))},
+			&cli.StringFlag{Name: "direction", Value: string(split.Both), Usage: "the `DIRECTION` of the " +
+				"packets to drop: in, out or both"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "print the rules as nft text and change nothing"},
-			&cli.BoolFlag{Name: "end", Usage: "end the current cut"},
+			&cli.BoolFlag{Name: "end", Usage: "stop dropping traffic now, before the time is up"},
 			&cli.StringFlag{Name: "use-file", Aliases: []string{"f"}, Value: launch.DefaultFile, Usage: "take names and ports from the configuration `FILE`"},
 			launch.ConfigIDFlag(), launch.RunDirFlag(), yesFlag(),
 		},
@@ -76,9 +78,9 @@ func endSplit(c *cli.Context) error {
 	if err := split.End(); err != nil {
 		return err
 	}
-	said := "no cut is in force"
+	said := "`solovip split` is not blocking any traffic on this host"
 	if left > 0 {
-		said = fmt.Sprintf("ended; time left: %v", left.Round(time.Second))
+		said = fmt.Sprintf("traffic is restored; the cut would have lasted another %s", quote.Duration(left))
 	}
 	_, err = fmt.Fprintln(c.App.Writer, said)
 	return err
@@ -100,7 +102,7 @@ func cutOf(c *cli.Context) (split.Cut, error) {
 	case !c.IsSet("for"):
 		return cut, errors.New("set a time limit: --for 30s")
 	case cut.For > split.LongAfter && !c.Bool("long"):
-		return cut, fmt.Errorf("%v is a long time: add --long if you mean it", cut.For)
+		return cut, fmt.Errorf("%s is a long time to block traffic: add --long to confirm", quote.Duration(cut.For))
 	}
 	return cut, nil
 }
@@ -199,7 +201,7 @@ func performSplit(c *cli.Context, d *drill) error {
 	}
 	f.begun = time.Now()
 	if _, err := fmt.Fprintf(c.App.Writer,
-		"cut off; the kernel will restore traffic at %s\n", f.begun.Add(cut.For).Format(time.TimeOnly)); err != nil {
+		"traffic is now blocked; the kernel will restore it at %s\n", f.begun.Add(cut.For).Format(time.TimeOnly)); err != nil {
 		return errors.Join(err, split.End())
 	}
 	during, cancel := context.WithTimeout(ctx, cut.For)
@@ -276,7 +278,7 @@ func (f *follower) follow(ctx context.Context, enough func(string) bool) error {
 	_ = client.Watch(ctx, func(snap status.Snapshot) error { // say reports at the end that the node is gone
 		now := inShort(snap)
 		if now != f.last {
-			if failed = f.changed("after "+time.Since(f.begun).Round(100*time.Millisecond).String(), snap); failed != nil {
+			if failed = f.changed("after "+quote.Duration(time.Since(f.begun)), snap); failed != nil {
 				return failed
 			}
 		}

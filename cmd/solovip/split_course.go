@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/status"
 )
 
@@ -64,17 +65,17 @@ func (c *course) summary(now time.Time, recovered bool) string {
 		all := append(slices.Clone(c.tenures[claim]), tenure{from: now})
 		var steps []string
 		for i, t := range all[:len(all)-1] {
-			steps = append(steps, cmp.Or(t.holder, fmt.Sprintf("no known holder for %v", all[i+1].from.Sub(t.from).Round(100*time.Millisecond))))
+			steps = append(steps, cmp.Or(t.holder, fmt.Sprintf("no known holder for %s", quote.Duration(all[i+1].from.Sub(t.from)))))
 		}
 		if len(steps) == 1 && all[0].holder != "" {
 			steps[0] += " all the time"
 		}
 		fmt.Fprintf(&b, "%s: %s\n", claim, strings.Join(steps, ", then "))
 	}
-	end := "all is as before"
+	end := "the cluster is back in its state before the cut"
 	if !recovered {
 		end = "the cluster has not returned to its state before the cut"
 	}
-	fmt.Fprintf(&b, "The worst verdict was %s, and %s.\n", strings.ToUpper(c.worst.String()), end)
+	fmt.Fprintf(&b, "The worst status was %s, and %s.\n", strings.ToUpper(c.worst.String()), end)
 	return b.String()
 }

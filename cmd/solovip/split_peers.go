@@ -121,7 +121,8 @@ func (d *drill) addNeighbour(peer netip.Addr) error {
 		return err
 	}
 	if mac == nil && d.blocks(split.IP, split.ARP) {
-		d.warn("the MAC address of %s could not be resolved, so its VIPs are not cut off: check that the host is up", peer)
+		d.warn("the MAC address of %s could not be resolved, so traffic to and from its VIPs is not blocked: "+
+			"check that the host is up", peer)
 	}
 	if mac == nil || !d.addMAC(mac, peer.String()) {
 		return nil
@@ -159,7 +160,8 @@ func (d *drill) addInstances() {
 			case err != nil: // an ipvlan has none of its own
 			case !slices.Contains(d.cut.Links, link.Base):
 			case othersLeft:
-				d.warn("virtual MAC addresses are not cut, because all nodes share them: name each other node as a --peer")
+				d.warn("virtual MAC addresses are not blocked, because all nodes share them: to block them, " +
+					"add a --peer for every other node")
 			case d.cfg.Cluster != nil:
 				d.addMAC(mac, link.Name)
 			case d.blocks(split.ARP):
@@ -192,12 +194,12 @@ func peerAddrs(ctx context.Context, cfg *config.Config, word string) ([]netip.Ad
 	}
 	own, err := net.InterfaceAddrs()
 	if err != nil {
-		return nil, fmt.Errorf("list this host's addresses: %w", err)
+		return nil, fmt.Errorf("cannot list this host's addresses: %w", err)
 	}
 	for _, a := range own {
 		prefix, err := netip.ParsePrefix(a.String())
 		if err == nil && slices.ContainsFunc(addrs, func(p netip.Addr) bool { return p.WithZone("") == prefix.Addr() }) {
-			return nil, fmt.Errorf("--peer %s is this host itself", word)
+			return nil, fmt.Errorf("--peer %s is this host itself: specify a different host", word)
 		}
 	}
 	return addrs, nil

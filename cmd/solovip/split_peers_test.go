@@ -37,7 +37,7 @@ func TestSplitFindsThePeer(t *testing.T) {
 	for name, c := range map[string]struct{ ip, link, member, block, args, want, never string }{
 		"its MAC":             {want: neighbourMAC, never: "stays open"},
 		"the virtual MAC":     {want: virtualMAC},
-		"a third node":        {member: "node lb03 192.0.2.3", want: "name each other node", never: virtualMAC},
+		"a third node":        {member: "node lb03 192.0.2.3", want: "add a --peer for every other node", never: virtualMAC},
 		"it is the router":    {ip: "route add default via 192.0.2.2", want: router, never: neighbourMAC},
 		"proxy ARP":           {ip: "route add default via 192.0.2.254", want: router, never: "fe80::77"},
 		"proxy without route": {member: "witness w1 192.0.2.254", want: router, never: neighbourMAC},
@@ -47,10 +47,10 @@ func TestSplitFindsThePeer(t *testing.T) {
 		"another link":        {link: "eth1", want: "the path through eth1 stays open"},
 		"another network":     {member: "mesh_network 10.8.0.0/24", want: "10.8.0.0/24 stays open"},
 		"another group":       {block: "global_defs {\nvrrp_mcast_group4 224.0.0.81\n}", want: "224.0.0.81"},
-		"mode veto":           {want: "in mode veto this cut can make two real holders"},
+		"mode veto":           {want: "in mode veto this cut can cause a real split brain"},
 		"only adverts":        {args: "vrrp --peer lb02", never: "warning"},
-		"no witness":          {args: "witness --peer lb02", want: "cuts nothing, because the configuration has no witness"},
-		"mode quorum":         {member: witness, args: "witness --peer w1", want: "cuts nothing in mode quorum"},
+		"no witness":          {args: "witness --peer lb02", want: "has no effect, because the configuration has no witness"},
+		"mode quorum":         {member: witness, args: "witness --peer w1", want: "has no effect in mode quorum"},
 		"the witness, too":    {member: witness, block: etcd, args: "vrrp,mesh,witness --peer lb02 --peer w1", never: "warning"},
 		"only the witness":    {member: witness, block: etcd, args: "ip --peer w1", never: "224.0.0.18"},
 	} {

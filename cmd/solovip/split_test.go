@@ -140,7 +140,7 @@ witness {
 	}
 }
 `
-	const warning = "warning: --block witness cuts nothing, because no --peer is the witness: add --peer 192.0.2.3 --peer 192.0.2.4\n"
+	const warning = "warning: --block witness has no effect, because no --peer is the witness: add --peer 192.0.2.3 --peer 192.0.2.4\n"
 	if code != 0 || errOut != warning || out != want {
 		t.Errorf("exit code %d, stderr %q, stdout:\n%s", code, errOut, out)
 	}
@@ -166,8 +166,8 @@ func TestSplitTellsWhatTheNodeMakesOfIt(t *testing.T) {
 		t.Errorf("a cut of 2s is over after %q", word)
 	}
 	for _, want := range []string{
-		"--- before\nOK", "\ncut off; the kernel will restore traffic at ", "s\nDEGRADED", "\nover after ",
-		"s\nOK", "--- after\nOK", "--- summary", "The worst verdict was DEGRADED, and all is as before.",
+		"--- before\nOK", "\ntraffic is now blocked; the kernel will restore it at ", "s\nDEGRADED", "\nover after ",
+		"s\nOK", "--- after\nOK", "--- summary", "The worst status was DEGRADED, and the cluster is back in its state before the cut.",
 	} {
 		at := strings.Index(out, want)
 		if at < 0 {
@@ -190,12 +190,12 @@ func TestSplitEndsAtOnce(t *testing.T) {
 		t.Errorf("a second cut: exit code %d, %q", code, errOut)
 	}
 	code, out, errOut := solovip(t, "split", "--end")
-	word, ended := strings.CutPrefix(strings.TrimSuffix(out, "\n"), "ended; time left: ")
+	word, ended := strings.CutPrefix(strings.TrimSuffix(out, "\n"), "traffic is restored; the cut would have lasted another ")
 	if left, err := time.ParseDuration(strings.ReplaceAll(word, " ", "")); code != 0 || errOut != "" || !ended || err != nil ||
 		left > cut.For || left < cut.For-deadline {
 		t.Errorf("exit code %d, %q, %q; want nearly all of %v to be left", code, out, errOut, cut.For)
 	}
-	const none = "no cut is in force\n"
+	const none = "`solovip split` is not blocking any traffic on this host\n"
 	if code, out, errOut := solovip(t, "split", "--end"); code != 0 || out != none || errOut != "" {
 		t.Errorf("exit code %d, %q, %q; want %q", code, out, errOut, none)
 	}
@@ -212,7 +212,7 @@ func noticing(t *testing.T, said *await.Log) (dir string) {
 		if noticed {
 			now.Verdict = health.Degraded
 		}
-		noticed = strings.Contains(said.String(), "\ncut off") && !strings.Contains(said.String(), "\nover")
+		noticed = strings.Contains(said.String(), "\ntraffic is now blocked") && !strings.Contains(said.String(), "\nover")
 		return now
 	}}
 	dir = t.TempDir()
@@ -227,8 +227,8 @@ func TestSplitSummary(t *testing.T) {
 		c.note(at, status.Snapshot{Members: &status.Members{List: []status.Member{{Name: "lb02", Address: "192.0.2.12"}}}, Claims: []status.Claim{{Name: "web", Holder: holder}, {Name: "db", Holder: "lb02"}}})
 		at = at.Add(time.Second)
 	}
-	const want = "--- summary, as this node saw it\ndb: lb02 all the time\nweb: lb01, then no known holder for 2s, then lb02\n" +
-		"The worst verdict was OK, and the cluster has not returned to its state before the cut.\n"
+	const want = "--- summary, as this node saw it\ndb: lb02 all the time\nweb: lb01, then no known holder for 2.0 s, then lb02\n" +
+		"The worst status was OK, and the cluster has not returned to its state before the cut.\n"
 	if got := c.summary(at, false); got != want {
 		t.Errorf("%s\nwant\n%s", got, want)
 	}

@@ -47,19 +47,19 @@ func drillMode(c *cli.Context, cfg *config.Config) string {
 
 // warnOfTwoHolders warns if nothing would keep the backup from taking the VIPs beside their holder.
 func (d *drill) warnOfTwoHolders(mode string) {
-	const harm = "two real holders: both nodes then answer for the VIPs, and run the guarded services"
+	const harm = "a real split brain: both nodes then answer for the VIPs, and run the guarded services"
 	if !d.blocks(split.VRRP, split.IP) {
 		return
 	}
 	switch {
 	case mode == arbiter.ModeVRRP.String():
 		d.mayDouble = true
-		d.warn("with plain VRRP this cut can make %s", harm)
+		d.warn("with plain VRRP this cut can cause %s", harm)
 	case mode == arbiter.ModeVeto.String() && d.blocks(split.Mesh, split.IP):
 		d.mayDouble = true
-		d.warn("in mode veto this cut can make %s", harm)
+		d.warn("in mode veto this cut can cause %s", harm)
 		if d.cfg != nil && d.cfg.Fencing.OnIsolation == config.IsolationFence {
-			d.warn("with on_isolation fence this cut can really switch a node off")
+			d.warn("because `on_isolation fence` is set, this cut can really power off a node")
 		}
 	}
 }
@@ -67,18 +67,19 @@ func (d *drill) warnOfTwoHolders(mode string) {
 // blindSpot says what the summary cannot show.
 func (d *drill) blindSpot() string {
 	if d.mayDouble {
-		return "If the backup took a VIP, both nodes may have held it until the cut ended, unseen by each other.\n"
+		return "If the backup took a VIP, both nodes may have held it until the cut ended, without noticing each other.\n"
 	}
-	return "For what the other members saw: solovip events\n"
+	return "To see what the other members observed, run: solovip events\n"
 }
 
 // warnOfTheWitness warns if --block witness matches no packet.
 func (d *drill) warnOfTheWitness(ctx context.Context) {
-	const nothing = "--block witness cuts nothing"
+	const nothing = "--block witness has no effect"
 	switch {
 	case !slices.Contains(d.cut.Block, split.Witness):
 	case d.cfg == nil:
-		d.warn("%s unless a --peer is the witness: to have that checked, specify the configuration with -f FILE", nothing)
+		d.warn("%s unless a --peer is the witness. solovip cannot check that without a "+
+			"configuration: specify one with -f FILE", nothing)
 	case d.cfg.Witness != nil:
 		hosts := d.etcdHosts()
 		isCut := func(host string) bool {
@@ -92,9 +93,10 @@ func (d *drill) warnOfTheWitness(ctx context.Context) {
 		d.warn("%s in mode quorum, where the witness votes over the mesh: use --block mesh --peer %s to cut it off",
 			nothing, d.cluster.Witnesses[0].Name)
 	case d.cfg.Bucket != nil:
-		d.warn("%s, because this cluster has a bucket: use --block ip, with the bucket's host as a --peer", nothing)
+		d.warn("%s, because this cluster uses an S3 bucket instead of a witness: use --block ip, "+
+			"with the bucket's host as a --peer", nothing)
 	default:
-		d.warn("%s, because the configuration has no witness: leave it out", nothing)
+		d.warn("%s, because the configuration has no witness: remove witness from --block", nothing)
 	}
 }
 

@@ -35,7 +35,8 @@ func statusCommand() *cli.Command {
 	return &cli.Command{
 		Name: "status",
 		Flags: append(statusFlags(),
-			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "add the details: permissions, fencing tokens, forecasts, and what each peer reports"},
+			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "add the details: permissions, fencing tokens, " +
+				"failover predictions, and what each peer reports"},
 			&cli.BoolFlag{Name: "alive", Usage: "print nothing, and exit with 0 if the local node or witness responds, whatever the " +
 				"cluster's state (for a liveness probe)"},
 			&cli.BoolFlag{Name: "ready", Usage: "like --alive, but the node must also be able to take over every VIP (for a rolling " +
@@ -64,7 +65,7 @@ func statusCommand() *cli.Command {
 func statusFlags() []cli.Flag {
 	return []cli.Flag{
 		launch.RunDirFlag(),
-		&cli.BoolFlag{Name: "json", Usage: "print the snapshot as JSON; with --watch, one per line"},
+		&cli.BoolFlag{Name: "json", Usage: "print the status as JSON; with --watch, one object per line"},
 		&cli.BoolFlag{Name: "watch", Usage: "print the status again after each change and every second; a terminal is updated in place"},
 	}
 }

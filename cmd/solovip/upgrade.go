@@ -27,7 +27,7 @@ func upgradeCommand() *cli.Command {
 			launch.ConfigIDFlag(),
 			&cli.StringSliceFlag{
 				Name:  "node",
-				Usage: "a node, as `NAME=ADDRESS`; this host need not be named (default: the file's unicast peers)",
+				Usage: "a node, as `NAME=ADDRESS`; you may omit this host (default: the file's unicast peers)",
 			},
 			&cli.StringFlag{Name: "witness", Usage: "the witness, a third host that decides which node holds the VIP, as `NAME=ADDRESS`"},
 			&cli.BoolFlag{
@@ -109,7 +109,7 @@ func nodesOf(ctx context.Context, cfg *config.Config, named []string) ([]config.
 	}
 	if len(nodes) < 2 {
 		return nil, fmt.Errorf("the file does not name the other node, because it uses multicast: " +
-			"name it with --node, for instance --node lb02=10.0.0.12")
+			"name it with --node, for example --node lb02=10.0.0.12")
 	}
 	return nodes, nil
 }

@@ -69,7 +69,7 @@ func setUpWitness(c *cli.Context) error {
 		return cli.Exit(c.String("use-file")+" has no witness block, so there is no etcd to set up", exitUsage)
 	}
 	user, password, _ := strings.Cut(c.String("user"), ":")
-	ctx, cancel := wait.Limit{Name: "the time for the setup", Time: setupLimit}.Within(c.Context)
+	ctx, cancel := wait.Limit{Name: "the time limit for the setup", Time: setupLimit}.Within(c.Context)
 	defer cancel()
 	return wait.Named(ctx, daemon.SetupWitness(ctx, cfg, daemon.SetupOptions{
 		User: user, Password: password, CertFile: c.String("cert"), KeyFile: c.String("key"),

@@ -74,7 +74,7 @@ func snapshotOfClaim(c *cli.Context) (status.Snapshot, error) {
 	}
 	s, err = witness.Explain(c.Context, cluster, claim.Name)
 	if err == nil && !c.Bool("json") {
-		_, err = fmt.Fprintf(c.App.Writer, "The witness has asked %s, which says:\n\n", s.Node)
+		_, err = fmt.Fprintf(c.App.Writer, "This host is a witness, so the following answer comes from the node %s:\n\n", s.Node)
 	}
 	return s, err
 }

@@ -142,7 +142,7 @@ func witnessText(s control.WitnessSnapshot) string {
 			fmt.Fprintf(&out, "\nupgrade%s: %s\n", s.Of(c), note)
 		}
 	}
-	etcd := "it has no etcd, and only votes"
+	etcd := "this witness runs no etcd, and only votes"
 	if len(s.Etcd) > 0 {
 		etcd = "etcd at " + strings.Join(s.Etcd, " ")
 	}

@@ -8,7 +8,7 @@ remove | 0)
     [ -d /run/systemd/system ] || exit 0
     systemctl daemon-reload
     if [ "$(systemctl is-enabled keepalived.service 2>/dev/null)" = disabled ]; then
-        echo "solovip: keepalived is installed and disabled. To go back to it: systemctl enable --now keepalived"
+        echo "solovip: keepalived is installed, but disabled. To go back to it, run: systemctl enable --now keepalived"
     fi
     ;;
 purge)

@@ -144,8 +144,12 @@ func (h packageHost) install(p program) {
 	if p.release != nil {
 		file = "/srv/release.deb"
 	}
-	if said := h.must("dpkg", "--force-confold", "--force-unsafe-io", "-i", file); strings.Contains(said, "former version") || strings.Contains(said, "does not start") {
-		h.b.t.Errorf("dpkg -i %s:\n%s", file, said)
+	said := h.must("dpkg", "--force-confold", "--force-unsafe-io", "-i", file)
+	// The scripts of earlier releases use the last two phrases.
+	for _, failure := range []string{"previous version", "failed to start", "former version", "does not start"} {
+		if strings.Contains(said, failure) {
+			h.b.t.Errorf("dpkg -i %s:\n%s", file, said)
+		}
 	}
 	h.must("systemctl", "enable", "--now", h.unit)
 }

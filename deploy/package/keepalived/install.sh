@@ -10,6 +10,6 @@ if [ "$1" = upgrade ] && [ "$(dpkg-divert --listpackage /usr/sbin/keepalived)" !
     # the addresses. installed.sh runs after that script, and removes this file.
     mkdir -p /run/systemd/system/keepalived.service.d
     printf '[Unit]\nRefuseManualStart=yes\nRefuseManualStop=yes\n' >/run/systemd/system/keepalived.service.d/solovip-upgrade.conf
-    echo "solovip-keepalived: keepalived's package comes back beside this one. Its restart of the unit will be refused, so that no address moves."
+    echo "solovip-keepalived: the keepalived package will be reinstalled alongside this one. Its attempt to restart keepalived.service will be refused, so that no VIP moves."
 fi
 dpkg-divert --package solovip-keepalived --rename --divert /usr/sbin/keepalived.distrib --add /usr/sbin/keepalived

@@ -11,7 +11,7 @@ unit=/etc/systemd/system/keepalived.service
 if [ -f $unit ] && [ ! -L $unit ] && [ ! -e $unit.d/00-stand-in.conf ]; then # the drop-in would replace the flags in it
     mkdir -p $unit.d
     ln -s /dev/null $unit.d/00-stand-in.conf
-    echo "solovip-keepalived: $unit is this host's own, and its settings stay. For solovip's: rm $unit.d/00-stand-in.conf"
+    echo "solovip-keepalived: $unit is a local unit file, so its settings are kept. To use solovip's settings instead, run: rm $unit.d/00-stand-in.conf"
 fi
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload
@@ -21,7 +21,7 @@ case $(readlink "/proc/$main/exe" || true) in
 */solovip*) exit 0 ;; # ../installed.sh upgrades a running node
 esac
 if [ "$main" != 0 ] || { [ -z "$upgrade" ] && systemctl --quiet is-enabled keepalived.service; }; then
-    systemctl restart keepalived.service || echo "solovip-keepalived: it does not start: keepalived -t; journalctl -u keepalived" >&2
+    systemctl restart keepalived.service || echo "solovip-keepalived: keepalived.service failed to start. For details, run 'keepalived -t' and 'journalctl -u keepalived'" >&2
 elif [ -z "$upgrade" ]; then
-    echo "solovip-keepalived: nothing runs yet. To start it: systemctl enable --now keepalived"
+    echo "solovip-keepalived: nothing has been started yet. To start the service, run: systemctl enable --now keepalived"
 fi

@@ -24,7 +24,7 @@ systemctl daemon-reload
 if ! /usr/bin/solovip may-keepalived-start; then
     exit 0 # it has said why
 elif systemctl --quiet is-enabled keepalived.service; then
-    systemctl start keepalived.service || echo "solovip-keepalived: keepalived does not start: journalctl -u keepalived" >&2
+    systemctl start keepalived.service || echo "solovip-keepalived: keepalived failed to start. For details, run: journalctl -u keepalived" >&2
 else
-    echo "solovip-keepalived: keepalived is back, and disabled. To start it: systemctl enable --now keepalived"
+    echo "solovip-keepalived: the real keepalived has been restored, but is disabled. To start it, run: systemctl enable --now keepalived"
 fi

@@ -52,7 +52,7 @@ fi
 main=$(systemctl show --value -p MainPID keepalived.service 2>/dev/null)
 case $(readlink "/proc/$main/exe") in
 */solovip*deleted*)
-    solovip node --take-over || echo "solovip-keepalived: the live upgrade has failed: see solovip status. Once this is fixed: solovip node --take-over" >&2
+    solovip node --take-over || echo "solovip-keepalived: the live upgrade failed. Fix what 'solovip status' reports, then run: solovip node --take-over" >&2
     ;;
 esac
 %include %{scripts}/installed.sh

@@ -60,7 +60,7 @@ func TestMemberIsRefusedWithTheReason(t *testing.T) {
 	t.Parallel()
 	for text, reason := range map[string]string{
 		"lb01=10.0.0.11/24":               "prefix length",
-		"lb01=10.0.0.11:7946":             "has a port",
+		"lb01=10.0.0.11:7946":             "includes a port",
 		"lb01=lb01.example.com":           "host name",
 		"lb01=10.0.0.311":                 "not an IP address",
 		"10.0.0.11":                       "not NAME=ADDRESS",

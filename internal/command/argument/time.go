@@ -39,7 +39,7 @@ func Duration(text string) (time.Duration, error) {
 	if length, err := time.ParseDuration(text); err == nil {
 		return length, nil
 	}
-	refusal := fmt.Errorf("%.60q is not a duration: write a number and a unit, such as 30s, 10min, 2h or 1d", text)
+	refusal := fmt.Errorf("%.60q is not a duration: use a number and a unit, such as 30s, 10min, 2h or 1d", text)
 	term := regexp.MustCompile(`^(\d+(?:\.\d+)?) *([a-zA-Z]*) *`)
 	var total float64
 	for rest := strings.TrimSpace(text); ; {
@@ -54,7 +54,7 @@ func Duration(text string) (time.Duration, error) {
 		}
 		total += number * float64(unit)
 		if total >= math.MaxInt64 {
-			return 0, fmt.Errorf("%.60q is too long: write a duration of less than 290 years", text)
+			return 0, fmt.Errorf("%.60q is too long: use a duration of less than 290 years", text)
 		}
 		rest = rest[len(found[0]):]
 		if rest == "" {
@@ -75,7 +75,7 @@ func PastTime(text string, now time.Time) (time.Time, error) {
 	_, notNumber := strconv.ParseFloat(word, 64)
 	lacksUnit := notNumber == nil && ago != 0 // 2027 could be a year as well as a number of seconds
 	if err != nil || lacksUnit || ago < 0 {
-		return time.Time{}, fmt.Errorf(`%.60q is neither a duration nor a time: write for example 90m, 7d, yesterday, 03:00 or "%s"`,
+		return time.Time{}, fmt.Errorf(`%.60q is neither a duration nor a time: use for example 90m, 7d, yesterday, 03:00 or "%s"`,
 			text, now.Format(time.DateTime))
 	}
 	return now.Add(-ago), nil

@@ -20,7 +20,7 @@ func Number(text string) (uint64, error) {
 		return 0, fmt.Errorf("%.60q is too large", text)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%.60q is not a whole number: write only digits, such as 51", text)
+		return 0, fmt.Errorf("%.60q is not a whole number: use only digits, such as 51", text)
 	}
 	return number, nil
 }
@@ -35,15 +35,15 @@ func Address(text string) (netip.Addr, error) {
 		return addr, nil
 	}
 	if prefix, err := netip.ParsePrefix(bare); err == nil {
-		return netip.Addr{}, fmt.Errorf("%.60q has a prefix length: write only the address, %v", text, prefix.Addr())
+		return netip.Addr{}, fmt.Errorf("%.60q includes a prefix length: specify only the address, %v", text, prefix.Addr())
 	}
 	if withPort, err := netip.ParseAddrPort(bare); err == nil {
-		return netip.Addr{}, fmt.Errorf("%.60q has a port: write only the address, %v", text, withPort.Addr())
+		return netip.Addr{}, fmt.Errorf("%.60q includes a port: specify only the address, %v", text, withPort.Addr())
 	}
 	if strings.ContainsFunc(bare, unicode.IsLetter) && !strings.Contains(bare, ":") {
-		return netip.Addr{}, fmt.Errorf("%.60q looks like a host name: write the host's IP address, which works without DNS", text)
+		return netip.Addr{}, fmt.Errorf("%.60q looks like a host name: use the host's IP address, which works without DNS", text)
 	}
-	return netip.Addr{}, fmt.Errorf("%.60q is not an IP address: write one such as 10.0.0.12 or 2001:db8::12", text)
+	return netip.Addr{}, fmt.Errorf("%.60q is not an IP address: use an address such as 10.0.0.12 or 2001:db8::12", text)
 }
 
 // CheckName returns an error if the name of a member or a cluster would be read as syntax in a configuration file.
@@ -61,7 +61,7 @@ func CheckName(name string) error {
 func Member(text string) (name string, addr netip.Addr, err error) {
 	name, at, found := strings.Cut(text, "=")
 	if !found || name == "" || at == "" {
-		return "", addr, fmt.Errorf("%.60q is not NAME=ADDRESS: write for example lb02=10.0.0.12", text)
+		return "", addr, fmt.Errorf("%.60q is not NAME=ADDRESS: specify a name and an address, such as lb02=10.0.0.12", text)
 	}
 	if err := CheckName(name); err != nil {
 		return "", addr, err

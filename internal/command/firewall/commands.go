@@ -89,7 +89,9 @@ type chain struct {
 	Family, Table, Name string
 }
 
-func (chain) title() string { return "nftables; add the rules to nftables.conf too, for the next boot" }
+func (chain) title() string {
+	return "nftables; add the rules to nftables.conf too, so that they survive a reboot"
+}
 
 func (c chain) allow(flows []Flow) (commands []string) {
 	for _, f := range flows {

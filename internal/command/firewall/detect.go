@@ -48,7 +48,7 @@ func (d *detector) ask(ctx context.Context, atDefaults Firewall, args ...string)
 		Args:    args,
 		Env:     []string{"LC_ALL=C", "LANGUAGE=C"},
 		Timeout: d.timeout,
-		Remedy:  "check yourself whether this firewall is active, and whether these commands fit its settings",
+		Remedy:  "check yourself whether this firewall is active, and whether these commands match its settings",
 	}
 	output, err := call.Output(ctx)
 	timedOut = errors.Is(err, tool.ErrTimeout)

@@ -11,7 +11,7 @@ func TestAdviceIsForTheOperatorsClosedChains(t *testing.T) {
 		{"chain": {"family": "inet", "table": "a$b", "name": "in", "hook": "input", "policy": "accept"}},
 		{"rule": {"family": "inet", "table": "a$b", "chain": "in", "expr": [{"drop": null}]}}]}`
 	const want = `On lb01, open TCP 7948, UDP 7948, VRRP (IP protocol 112).
-  # with nftables; add the rules to nftables.conf too, for the next boot
+  # with nftables; add the rules to nftables.conf too, so that they survive a reboot
   nft insert rule inet 'a$b' in tcp dport 7948 accept
   nft insert rule inet 'a$b' in udp dport 7948 accept
   nft insert rule inet 'a$b' in meta l4proto 112 accept

@@ -54,5 +54,5 @@ func facilityOf(name string) (int, error) {
 	case err == nil:
 		return local0 + int(n), nil
 	}
-	return 0, fmt.Errorf("there is no log facility %q: write 0 to 7, local0 to local7, user or daemon", name)
+	return 0, fmt.Errorf("there is no log facility %q: use 0 to 7, local0 to local7, user or daemon", name)
 }

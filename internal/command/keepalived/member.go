@@ -50,8 +50,8 @@ func (h Host) MayStart() error {
 			remedy = key
 		}
 	}
-	return fmt.Errorf("keepalived does not start: this host is a member of the cluster in %s, and keepalived could hold a VIP at the "+
-		"same time as another member. To stay in the cluster, start solovip.service, or install solovip-keepalived. To go back to "+
-		"keepalived, run `solovip leave --to-keepalived` on each node. To do that by hand, first stop solovip on all nodes, then "+
-		"remove %s on each, and start keepalived", file, remedy)
+	return fmt.Errorf("keepalived does not start: this host is a member of the cluster that is defined in %s, "+
+		"and keepalived could hold a VIP at the same time as another member. To stay in the cluster, start solovip.service, "+
+		"or install solovip-keepalived. To go back to keepalived, run `solovip leave --to-keepalived` on each node. "+
+		"To do that by hand, first stop solovip on all nodes, then remove %s on each, and start keepalived", file, remedy)
 }

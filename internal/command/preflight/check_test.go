@@ -67,9 +67,9 @@ func TestCheckOpensFiles(t *testing.T) {
 		"no certificate":                       {"mesh.key", "nothing", "off", "no such file"},
 		"one that has expired":                 {"mesh.key", "old", "off", "expired"},
 		"one that ends soon":                   {"mesh.key", "aged", "off", "expires on "},
-		"one of another authority":             {"mesh.key", "other/host", "off", "not signed by a CA of"},
+		"one of another authority":             {"mesh.key", "other/host", "off", "not signed by any CA in"},
 		"a certificate's key that others read": {"mesh.key", "read", "off", "remedy: chmod o= " + file("read-key.pem")},
-		"another node's":                       {"mesh.key", "b", "off", "is for CN=b, and this node is a"},
+		"another node's":                       {"mesh.key", "b", "off", "is for CN=b, but this node is named a"},
 		"one for servers":                      {"mesh.key", "server", "off", "incompatible key usage"},
 		"no watchdog":                          {"mesh.key", "host", "required /dev/nothing", "would never hold a VIP"},
 		"a watchdog that is a file":            {"mesh.key", "host", "preferred " + file("mesh.key"), "is not a device"},
@@ -116,7 +116,7 @@ func TestCheckFindsWhatTheHostLacks(t *testing.T) {
 		"no such interface":       {"", "interface none0", []string{"x.conf:5:11: warning: this host has no interface none0: V is in FAULT"}},
 		"one of an address":       {"", "interface here\nvirtual_ipaddress_excluded {\n10.0.0.4 dev none0\n10.0.0.5 dev none0\n}", []string{"x.conf:7:1: warning: this host has no interface none0"}},
 		"one of a route":          {"", "interface here\nvirtual_routes {\n10.0.0.0/8 dev none0\n10.1.0.0/16 dev none1 no_track\n}", []string{"x.conf:4:15: warning: this host has no interface none0"}},
-		"one that is not tracked": {"", "interface here\nvirtual_ipaddress_excluded {\n10.0.0.4 dev none0 no_track\n}", []string{"x.conf:7:1: warning: this host has no interface none0: V lacks 10.0.0.4"}},
+		"one that is not tracked": {"", "interface here\nvirtual_ipaddress_excluded {\n10.0.0.4 dev none0 no_track\n}", []string{"x.conf:7:1: warning: this host has no interface none0: V runs without the address 10.0.0.4"}},
 		"a tracked one":           {"", "interface here\ntrack_interface {\nnone0\nnone1 weight 5\n}", []string{"x.conf:7:1: warning: this host has no interface none0"}},
 		"a definition is missing": {"", "interface $IF", []string{"x.conf:5:11: warning: this host has no interface $IF"}},
 		"it comes later":          {"dynamic_interfaces", "interface none0", nil},
@@ -162,7 +162,7 @@ func hostInterface(t *testing.T) string {
 }
 
 // TestCheckOpensWhatIsNotOfACluster: the check finds notify FIFOs to which nothing can be written, and files because of
-// which no mail is sent, or which others may read.
+// which no mail will be sent, or which others may read.
 func TestCheckOpensWhatIsNotOfACluster(t *testing.T) {
 	needs.CleanCheck(t)
 	dir := t.TempDir()
@@ -183,7 +183,7 @@ func TestCheckOpensWhatIsNotOfACluster(t *testing.T) {
 		"lvs_notify_fifo DIR/nothing/new": "x.conf:2:17: warning: no events are written to the notify FIFO DIR/nothing/new: stat DIR/nothing: no such file",
 		mail + "DIR/secret":               "",
 		mail + "DIR/open":                 "x.conf:4:1: warning: password_file DIR/open has mode 0644",
-		mail + "DIR/nothing":              "x.conf:4:1: warning: no mail is sent: open DIR/nothing: no such file",
+		mail + "DIR/nothing":              "x.conf:4:1: warning: no mail will be sent: open DIR/nothing: no such file",
 	} {
 		text := strings.ReplaceAll("global_defs {\n"+global+"\n}\n", "DIR", dir)
 		site, report := config.LoadSite("x.conf", config.Options{FS: fstest.MapFS{"x.conf": {Data: []byte(text)}}, Dir: "/", Hostname: "here"})
@@ -223,7 +223,7 @@ func TestCheckNamesAllThatCannotWork(t *testing.T) {
 		bfd + "static_ipaddress {\n192.0.2.77 dev lo\n}\n": "",
 		"static_ipaddress {\n10.1.1.1/24 dev none0\n}\n":   "x.conf:2:1: warning: this host has no interface none0",
 		"static_routes {\n10.1.0.0/16 dev none0\n}\n":      "x.conf:1:1: warning: this host has no interface none0",
-		"net_namespace_ipvs none0\n" + server:              "x.conf:1:1: warning: no virtual server works: there is no network namespace none0",
+		"net_namespace_ipvs none0\n" + server:              "x.conf:1:1: warning: none of the virtual servers will work: there is no network namespace none0",
 		"track_file f {\nfile " + dir + "/f\n}\n":          "",
 		"track_file f {\nfile " + dir + "/none/f\n}\n":     "x.conf:1:12: warning: there is no directory " + dir + "/none",
 	} {
@@ -248,7 +248,7 @@ func TestCheckFindsMissingCapabilities(t *testing.T) {
 	if err := unix.Capset(&header, &sets[0]); err != nil {
 		t.Fatal(err)
 	}
-	if found := Check(site, ""); len(found) != 1 || !strings.Contains(found[0].String(), "error: root lacks CAP_NET_ADMIN and CAP_NET_RAW") {
+	if found := Check(site, ""); len(found) != 1 || !strings.Contains(found[0].String(), "error: root does not have CAP_NET_ADMIN and CAP_NET_RAW") {
 		t.Errorf("as root: %v", found)
 	}
 	if found := Check(site, "b"); len(found) > 0 {

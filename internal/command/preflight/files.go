@@ -80,7 +80,8 @@ func checkBucket(b *config.Bucket) []config.Finding {
 		return []config.Finding{checked(b.Pos, err, "")}
 	}
 	if wrong, is := errors.AsType[bucket.Trouble](store.CheckKeys()); is {
-		return []config.Finding{doubted(b.Pos, fmt.Errorf("the bucket has no vote, because %w", wrong), wrong.Next)}
+		return []config.Finding{doubted(b.Pos, fmt.Errorf("the bucket cannot act as the tie-breaker, because %w",
+			wrong), wrong.Next)}
 	}
 	return checkSecret(b.Pos, "credentials_file", b.CredentialsFile)
 }
@@ -91,7 +92,8 @@ func checkSecret(at config.Pos, keyword, path string) []config.Finding {
 	if err != nil || info.Mode().Perm()&0o006 == 0 {
 		return nil // whoever opens the file reports that it is missing
 	}
-	return []config.Finding{doubted(at, fmt.Errorf("%s %s has mode %04o: every user of this host may use it", keyword, path, info.Mode().Perm()), "chmod o= "+path)}
+	return []config.Finding{doubted(at, fmt.Errorf("%s %s has mode %04o, so every user of this host can read or change this secret",
+		keyword, path, info.Mode().Perm()), "chmod o= "+path)}
 }
 
 // checkOutlets warns about notify FIFOs to which nothing can be written, and about the files for sending mail.
@@ -99,7 +101,7 @@ func checkOutlets(global config.Global) []config.Finding {
 	var found []config.Finding
 	if m := global.Mail; m.Relay != "" {
 		if err := mail.CheckFiles(m); err != nil {
-			found = append(found, doubted(m.Pos, fmt.Errorf("no mail is sent: %w", err), ""))
+			found = append(found, doubted(m.Pos, fmt.Errorf("no mail will be sent: %w", err), ""))
 		}
 		found = append(found, checkSecret(m.Pos, "password_file", m.PasswordFile)...)
 	}
@@ -145,10 +147,11 @@ func checkCertificate(w *config.Witness, cluster string, usage x509.ExtKeyUsage)
 	}
 	_, err = pair.Leaf.Verify(o)
 	if unknown := (x509.UnknownAuthorityError{}); errors.As(err, &unknown) {
-		return fmt.Errorf("cert_file %s is not signed by a CA of ca_file %s: the witness and this host would refuse each other", w.CertFile, w.CAFile)
+		return fmt.Errorf("cert_file %s is not signed by any CA in ca_file %s, "+
+			"so the witness and this host would refuse each other", w.CertFile, w.CAFile)
 	}
 	if err != nil {
-		return fmt.Errorf("cert_file %s: %w: the witness and this host would refuse each other", w.CertFile, err)
+		return fmt.Errorf("cert_file %s is not valid (%w), so the witness and this host would refuse each other", w.CertFile, err)
 	}
 	return nil
 }
@@ -169,8 +172,8 @@ func checkCommonName(cfg *config.Config, host []netip.Addr) []config.Finding {
 		return nil
 	}
 	// An etcd without authentication accepts it.
-	return []config.Finding{doubted(w.Pos, fmt.Errorf("cert_file %s is for CN=%s, and this node is %s: the witness will reject it, "+
-		"unless the cluster was set up by an old release (format 1)",
+	return []config.Finding{doubted(w.Pos, fmt.Errorf("cert_file %s is for CN=%s, but this node is named %s. "+
+		"The witness will reject the certificate, unless the cluster was set up by an old release (format 1)",
 		w.CertFile, pair.Leaf.Subject.CommonName, self.Name),
 		fmt.Sprintf("create a certificate with CN=%s or CN=%s: deploy/README.md explains how", names[0], names[1]))}
 }

@@ -26,14 +26,16 @@ func checkFlows(cfg virtual.Config, hostExpires bool) []config.Finding {
 		if i >= 0 {
 			found = append(found, config.Finding{
 				Pos: cfg.Servers[i].Pos, Severity: config.Warning, Remedy: remedy,
-				Text: fmt.Sprintf("%sa UDP flow to %s stays with a dead real server for as long as its client sends", cause, cfg.Servers[i].Name),
+				Text: fmt.Sprintf("%sa UDP flow to %s stays with a dead real server for as long as its "+
+					"client keeps sending packets", cause, cfg.Servers[i].Name),
 			})
 		}
 	}
 	if !hostExpires && !cfg.Global.ExpireNoDest {
-		warn(func(r virtual.RealServer) bool { return !r.Inhibit }, "", "write lvs_expire_nodest_conn in global_defs, or ops in the virtual_server")
+		warn(func(r virtual.RealServer) bool { return !r.Inhibit }, "",
+			"set lvs_expire_nodest_conn in global_defs, or ops in the virtual_server")
 	}
 	warn(func(r virtual.RealServer) bool { return r.Inhibit }, "with inhibit_on_failure ",
-		"remove inhibit_on_failure and write lvs_expire_nodest_conn in global_defs, or write ops in the virtual_server")
+		"remove inhibit_on_failure and set lvs_expire_nodest_conn in global_defs, or set ops in the virtual_server")
 	return found
 }

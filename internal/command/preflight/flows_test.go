@@ -13,7 +13,7 @@ func TestFlowsThatStayWithADeadServer(t *testing.T) {
 		host                  bool
 		remedy                string // empty: there is no warning
 	}{
-		"the default":           {server: "protocol UDP", check: check, remedy: "write " + keyword},
+		"the default":           {server: "protocol UDP", check: check, remedy: "set " + keyword},
 		"the keyword":           {global: keyword, server: "protocol UDP", check: check},
 		"the host's setting":    {server: "protocol UDP", check: check, host: true},
 		"each packet by itself": {server: "protocol UDP\nops", check: check},

@@ -46,8 +46,10 @@ func checkRelease(cfg *config.Config, release string) []config.Finding {
 	}
 	for _, v := range cfg.Virtual.Servers {
 		if before(5, 3) && slices.ContainsFunc(v.RealServers, func(r virtual.RealServer) bool { return r.Forwarding.Tunnel != virtual.IPIP }) {
-			found = append(found, doubted(v.Pos, fmt.Errorf("this host has Linux %s: before 5.3 IPVS may use ipip instead of gue or gre", release),
-				"check with ipvsadm -Ln --tun-info whether this kernel supports them; if not, use type ipip or a newer kernel"))
+			found = append(found, doubted(v.Pos, fmt.Errorf("this host has Linux %s: before Linux 5.3, "+
+				"IPVS may use ipip instead of gue or gre", release),
+				"check with ipvsadm -Ln --tun-info whether this kernel supports gue and gre; if not, "+
+					"use type ipip or a newer kernel"))
 		}
 	}
 	return found
@@ -59,8 +61,8 @@ func checkRules(cfg *config.Config) []config.Finding {
 	if i := slices.IndexFunc(cfg.Instances, func(in config.Instance) bool { return in.NoAccept }); i >= 0 {
 		firewall := cfg.Global.Firewall
 		if err := gate.MissingRouted(gate.RoutedConfig{Priority: firewall.Priority, Counters: firewall.Counters}); err != nil {
-			found = append(found, doubted(cfg.Instances[i].Pos, fmt.Errorf("no_accept cannot be enforced, so those addresses will "+
-				"accept packets: %w",
+			found = append(found, doubted(cfg.Instances[i].Pos, fmt.Errorf("no_accept cannot be enforced, "+
+				"so this host will accept packets that are addressed to the VIPs: %w",
 				err), hostnet.AnotherKernel))
 		}
 	}
@@ -85,7 +87,8 @@ func checkControlGroups(cfg *config.Config) []config.Finding {
 			continue
 		}
 		if err := guard.CheckControlGroups(); err != nil {
-			found = append(found, doubted(g.Pos, fmt.Errorf("guard %s gets no cgroup, so a process that detaches itself may outlive a stop: %w", g.Name, err), guard.ControlGroupRemedy))
+			found = append(found, doubted(g.Pos, fmt.Errorf("guard %s gets no cgroup, so a process that detaches itself may keep "+
+				"running after the service is stopped: %w", g.Name, err), guard.ControlGroupRemedy))
 		}
 	}
 	return found

@@ -76,7 +76,8 @@ func (v *inventory) link(name string, at config.Pos) *lack {
 	}
 	return v.note(&lack{
 		link: true, at: at, text: "this host has no interface " + name + ": %s until it exists",
-		remedy: fmt.Sprintf("write one of %s, or dynamic_interfaces in global_defs if it appears later", strings.Join(v.names, ", ")),
+		remedy: fmt.Sprintf("use one of %s, or set dynamic_interfaces in global_defs if the interface appears later",
+			strings.Join(v.names, ", ")),
 	})
 }
 
@@ -88,7 +89,7 @@ func (v *inventory) source(a netip.Addr, keyword, packets string, at config.Pos)
 	return v.note(&lack{
 		at: at, text: "this host does not have the address " + a.String() + ", the source of " + packets + ": %s until the address is " +
 			"added",
-		remedy: "write an address of this host, or remove " + keyword,
+		remedy: "use an address of this host, or remove " + keyword,
 	})
 }
 
@@ -99,7 +100,7 @@ func (v *inventory) instance(in config.Instance) {
 		if l := v.link(a.Interface, a.Pos); !a.Untracked {
 			l.fault(in.Name)
 		} else if !slices.Contains(l.faults, in.Name) {
-			l.effect(in.Name + " lacks " + a.Prefix.Addr().String())
+			l.effect(in.Name + " runs without the address " + a.Prefix.Addr().String())
 		}
 	}
 	for _, name := range in.ExtraLinks {
@@ -143,7 +144,7 @@ func checkInterfaces(cfg *config.Config, host []netip.Addr) []config.Finding {
 		v.instance(in)
 	}
 	for _, name := range cfg.Static.Links() {
-		v.link(name, cfg.StaticPos[name]).effect("its static addresses, routes and rules have no effect")
+		v.link(name, cfg.StaticPos[name]).effect("the static addresses, routes and rules on that interface have no effect")
 	}
 	for _, in := range cfg.Instances { // a session may be meant for the holder alone
 		for _, a := range slices.Concat(in.Addresses, in.Excluded) {
@@ -169,13 +170,14 @@ func checkPlaces(cfg *config.Config) []config.Finding {
 		if f, err := p.IPVS.Open(); err == nil {
 			_ = f.Close() // nothing was written
 		} else if !errors.Is(err, fs.ErrPermission) {
-			found = append(found, doubted(p.IPVSPos, fmt.Errorf("no virtual server works: %w", err), ""))
+			found = append(found, doubted(p.IPVSPos, fmt.Errorf("none of the virtual servers will work: %w", err), ""))
 		}
 	}
 	for _, f := range cfg.TrackFiles {
 		dir := filepath.Dir(f.Path)
 		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-			found = append(found, doubted(f.Pos, fmt.Errorf("there is no directory %s: track_file %s counts as 0 until its file exists",
+			found = append(found, doubted(f.Pos, fmt.Errorf("there is no directory %s, "+
+				"so track_file %s has the value 0 until its file exists",
 				dir, f.Name),
 				"create the directory, or correct the path"))
 		}
@@ -201,7 +203,8 @@ func checkCapabilities() []config.Finding {
 		return nil
 	}
 	return []config.Finding{{
-		Severity: config.Error, Text: "root lacks " + strings.Join(missing, " and ") + " here: a node cannot start",
+		Severity: config.Error, Text: "root does not have " + strings.Join(missing, " and ") + " in this environment, " +
+			"so a node cannot start",
 		Remedy: "start the container with --cap-add NET_ADMIN --cap-add NET_RAW; to check the file for another host, add --node NAME",
 	}}
 }

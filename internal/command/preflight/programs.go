@@ -28,7 +28,8 @@ func CheckPrograms(cfg *config.Config) []config.Finding {
 	if !pauses && !cfg.Process.Permanent && len(running("ntpd")) > 0 {
 		found = append(found, config.Finding{
 			Pos: vips[0].Pos, Severity: config.Warning,
-			Text:   "ntpd is running on this host, and does not answer on a VIP whose lifetime is renewed every second",
+			Text: "ntpd is running on this host, and does not answer on the VIPs, because solovip renews their " +
+				"address lifetime every second",
 			Remedy: "if clients use the VIP as their time server, " + permanentRemedy(cfg),
 		})
 	}
@@ -61,12 +62,12 @@ func checkRouterAdverts(cfg *config.Config, vips []config.Address) []config.Find
 			steps = append(steps, permanentRemedy(cfg))
 		}
 		if a.Preferred == 0 {
-			steps = append(steps, "write preferred_lft forever after the address")
+			steps = append(steps, "add preferred_lft forever after the address")
 		}
 		return []config.Finding{{
 			Pos: a.Pos, Severity: config.Warning,
 			Text:   "dnsmasq takes its prefixes from " + a.Interface + ", and skips a VIP that has a lifetime or is deprecated",
-			Remedy: strings.Join(steps, ", and ") + "; or write the prefix into dnsmasq's dhcp-range",
+			Remedy: strings.Join(steps, ", and ") + "; or add the prefix to dnsmasq's dhcp-range",
 		}}
 	}
 	return nil
@@ -79,12 +80,12 @@ func advertisable(p netip.Prefix) bool {
 
 // permanentRemedy says how this configuration gets permanent VIPs.
 func permanentRemedy(cfg *config.Config) string {
-	const keyword = "write permanent_vips on in the fencing block"
+	const keyword = "set `permanent_vips on` in the fencing block"
 	switch {
 	case cfg.Cluster != nil && !cfg.Permits():
 		return "add a witness to the cluster, then " + keyword
 	case cfg.Fencing.Gate == config.GateLifetime:
-		return "remove gate lifetime, then " + keyword
+		return "remove the line `gate lifetime`, then " + keyword
 	}
 	return keyword
 }

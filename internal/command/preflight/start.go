@@ -35,7 +35,7 @@ func checkBucketElsewhere(b *config.Bucket) []config.Finding {
 	}
 	_, err := s3store.Open(&config.Bucket{URL: b.URL, Region: b.Region}, &net.Dialer{})
 	if err != nil {
-		return []config.Finding{checked(b.Pos, err, "write url https://HOST/BUCKET/PATH")}
+		return []config.Finding{checked(b.Pos, err, "use the form url https://HOST/BUCKET/PATH")}
 	}
 	return nil
 }

@@ -24,7 +24,8 @@ import (
 func (h Host) InitPair(ctx context.Context, opt InitOptions, b config.Bucket) (err error) {
 	name, nodes := opt.Cluster, opt.Nodes
 	if len(nodes) != 2 {
-		return UsageError{errors.New("a bucket works only with two nodes: three or more vote among themselves, with `mode quorum`")}
+		return UsageError{errors.New("a bucket works only with two nodes: with three or more nodes, use `mode quorum`, " +
+			"in which the nodes vote among themselves")}
 	}
 	if b.URL, err = config.BucketURL(b.URL); err != nil {
 		return UsageError{fmt.Errorf("--bucket: %w", err)}
@@ -65,22 +66,23 @@ func (h Host) TestBucket(ctx context.Context, b *config.Bucket) error {
 	case err != nil:
 		return withRemedy(err)
 	case took >= bucket.Timeout:
-		return fmt.Errorf("the store is too slow: a write takes %v, and a node times out after %v.\n"+
+		return fmt.Errorf("the object store is too slow: a write takes %v, and a node times out after %v.\n"+
 			"next: use a store that answers within %v",
 			took, bucket.Timeout, bucket.Slow)
 	case took > bucket.Slow:
-		h.progress("The store is slow: a write takes %v. Above %v, the holder may lose its VIPs while the other node is down. Use a "+
-			"store that is closer.", took, bucket.Slow)
+		h.progress("The object store is slow: a write takes %v. If writes take longer than %v, the holder may lose its VIPs while "+
+			"the other node is down. Use a store that is closer.", took, bucket.Slow)
 	}
 	if habits.Versions {
-		h.progress("The bucket keeps old versions, and the holder writes 86,400 a day while the other node is down. Some stores refuse " +
-			"writes after 50,000. Turn versioning off, or add a lifecycle rule that deletes noncurrent versions after a day.")
+		h.progress("The bucket keeps old versions of objects, and the holder writes 86,400 versions a day while the other node is " +
+			"down. Some stores refuse writes after 50,000 versions. Turn versioning off, or add a lifecycle rule that deletes " +
+			"noncurrent versions after a day.")
 	}
 	if strings.HasPrefix(b.URL, "http://") {
 		h.progress("The connection to the bucket is not encrypted: anyone who impersonates the store could cause a split brain. Use " +
 			"https:// if the store supports it.")
 	}
-	return h.report("The store supports conditional writes, so %s can vote.", b.URL)
+	return h.report("The store supports conditional writes, so %s can act as the tie-breaker.", b.URL)
 }
 
 func withRemedy(err error) error {
@@ -124,7 +126,7 @@ func (d Dir) pair() *config.Config {
 func (h Host) reinvitePair(ctx context.Context, cfg *config.Config) error {
 	key, err := os.ReadFile(cfg.Cluster.KeyFile)
 	if err != nil {
-		return fmt.Errorf("the mesh key: %w", err)
+		return fmt.Errorf("cannot read the mesh key: %w", err)
 	}
 	return h.invitePair(ctx, cfg.Cluster, cfg.Bucket, invitation{MeshKey: key})
 }
@@ -171,7 +173,7 @@ func (j joiner) fetch(ctx context.Context) (got enrol.Host, secrets map[string][
 	}
 	sent, _ := config.Load(j.cluster(), config.Options{FS: drafts{j.cluster(): i.Conf}})
 	if sent.Cluster == nil {
-		return got, nil, errors.New("the invitation has no cluster block: " + anotherTicket)
+		return got, nil, errors.New("this join token leads to an invitation without a cluster block: " + anotherTicket)
 	}
 	nodes := sent.Cluster.Nodes
 	self := slices.IndexFunc(nodes, func(m config.Member) bool { return isLocal(m.Addr) })

@@ -81,7 +81,8 @@ func awaitEnrolment(ctx context.Context, at netip.AddrPort) error {
 			return nil
 		}
 		if !wait.Pause(ctx, 50*time.Millisecond) {
-			return fmt.Errorf("no host can join: `journalctl -u solovip-enrolment` says why: %w", err)
+			return fmt.Errorf("the enrolment service is not listening, so no host can join (%w): "+
+				"`journalctl -u solovip-enrolment` says why", err)
 		}
 	}
 }
@@ -132,8 +133,8 @@ func (d Dir) withNode(site *config.Site, cluster *config.Cluster, m config.Membe
 		case o.Name == m.Name && o.Addr == m.Addr:
 			return "", nil, nil
 		case o.Name == m.Name:
-			return "", nil, fmt.Errorf("%s has the address %v in the cluster %s: first run `solovip member replace %[1]s %[1]s %[4]v` "+
-				"on a node",
+			return "", nil, fmt.Errorf("%s already has the address %v in the cluster %s: to change the address, "+
+				"first run `solovip member replace %[1]s %[1]s %[4]v` on a node",
 				m.Name, o.Addr, cluster.Name, m.Addr)
 		}
 	}

@@ -84,7 +84,7 @@ func commandOf(unit string) string {
 // reloadWitness makes the local witness, if it runs, read its configuration.
 func (h Host) reloadWitness(ctx context.Context) error {
 	if !hasSystemd() {
-		return h.report("There is no systemd here. Send SIGHUP to `solovip witness`.")
+		return h.report("There is no systemd here. Send SIGHUP to `solovip witness`, so that it reloads its configuration.")
 	}
 	return systemctl(ctx, "try-reload-or-restart", "solovip-witness.service")
 }

@@ -118,7 +118,7 @@ func (h Host) createWitness(ctx context.Context, opt InitOptions) error {
 		}
 	}
 	h.progress("%s is the witness of the cluster %s. Its configuration is %s.\n"+
-		"Back up all of %s, in a safe place: %s has the only copy of the CA's key.",
+		"Back up all of %s to a safe place, because %s contains the only copy of the CA's key.",
 		self.Name, opt.Cluster, h.conf(), h.Dir, h.enrolment())
 	h.warnOfLease(self.Addr)
 	h.printTraffic(ctx, self, opt.meshPort(), !opt.Quorum)
@@ -171,7 +171,8 @@ func (h Host) addCluster(ctx context.Context, opt InitOptions) error {
 	}
 	self := site.Clusters[0].Witnesses[0]
 	if cmp.Or(opt.Name, self.Name) != self.Name || cmp.Or(opt.Address, self.Addr.String()) != self.Addr.String() {
-		return UsageError{fmt.Errorf("this host is the witness %s at %v for its other clusters: leave out --name and --address", self.Name, self.Addr)}
+		return UsageError{fmt.Errorf("this host is the witness %s at %v for its other clusters, and must use the same name and "+
+			"address for all: omit --name and --address", self.Name, self.Addr)}
 	}
 	if site, err = h.syncMembers(ctx, site); err != nil { // an address may have become free
 		return err
@@ -214,7 +215,7 @@ func (d Dir) withCluster(site *config.Site, opt InitOptions) (drafts, error) {
 	case filepath.Dir(conf) != d.clusters():
 		return nil, fmt.Errorf("%q is not a valid cluster name: use letters, digits, - and _", opt.Cluster)
 	case slices.ContainsFunc(site.Clusters, func(other *config.Cluster) bool { return other.Name == opt.Cluster }):
-		return nil, fmt.Errorf("this host is the witness of the cluster %s already.\n"+
+		return nil, fmt.Errorf("this host is already the witness of the cluster %s.\n"+
 			"  For a new join token, run `solovip invite`.\n"+
 			"  To add a node, run `solovip invite NAME=ADDRESS`.\n"+
 			"  To add another cluster, run `solovip init --cluster NAME ...`.\n"+
@@ -222,7 +223,8 @@ func (d Dir) withCluster(site *config.Site, opt InitOptions) (drafts, error) {
 			"  Once a node has joined, run `solovip member replace OLD NAME ADDRESS` on that node, and then `solovip invite` here",
 			opt.Cluster, d.conf())
 	case err == nil:
-		return nil, fmt.Errorf("%s already exists, but the witness is not serving its cluster: `solovip config check` says why", conf)
+		return nil, fmt.Errorf("%s already exists, but the witness is not serving the cluster in that file: "+
+			"`solovip config check` says why", conf)
 	case opt.Quorum && site.Witness != nil:
 		return nil, errors.New("all clusters of a witness must use the same mode, and this witness uses mode lease: leave out --quorum")
 	case opt.Fast && site.Witness == nil:
@@ -265,7 +267,8 @@ func checkAddressesFree(site *config.Site, nodes ...config.Member) error {
 		for _, c := range site.Clusters {
 			all := slices.Concat(c.Nodes, c.Witnesses)
 			if i := slices.IndexFunc(all, func(o config.Member) bool { return o.Addr == m.Addr }); i >= 0 {
-				return fmt.Errorf("%v is %s of the cluster %s already: `solovip invite` without a name prints a join token for it", m.Addr, all[i].Name, c.Name)
+				return fmt.Errorf("%v is already the address of %s in the cluster %s: to get a join token for that member, "+
+					"run `solovip invite` without arguments", m.Addr, all[i].Name, c.Name)
 			}
 		}
 	}

@@ -120,13 +120,13 @@ func TestWhichClusterIsRefused(t *testing.T) {
 		opt  InitOptions
 		want string
 	}{
-		{"there already", InitOptions{Cluster: "main", Nodes: free}, "the witness of the cluster main already"},
-		{"a file is there", InitOptions{Cluster: "broken", Nodes: free}, "already exists, but the witness is not serving its cluster"},
+		{"there already", InitOptions{Cluster: "main", Nodes: free}, "already the witness of the cluster main"},
+		{"a file is there", InitOptions{Cluster: "broken", Nodes: free}, "already exists, but the witness is not serving the cluster in that file"},
 		{"another mode", InitOptions{Cluster: "edge", Nodes: free, Quorum: true}, "leave out --quorum"},
 		{"another timing", InitOptions{Cluster: "edge", Nodes: free, Fast: true}, "leave out --fast"},
 		{"a name that is a path", InitOptions{Cluster: "../edge", Nodes: free}, "is not a valid cluster name"},
 		{"a bad name", InitOptions{Cluster: "ed ge", Nodes: free}, "nothing was changed"},
-		{"a balancer of another cluster", InitOptions{Cluster: "edge", Nodes: []config.Member{free[0], balancer(t, "b=192.0.2.12")}}, "192.0.2.12 is lb02 of the cluster main already"},
+		{"a balancer of another cluster", InitOptions{Cluster: "edge", Nodes: []config.Member{free[0], balancer(t, "b=192.0.2.12")}}, "192.0.2.12 is already the address of lb02 in the cluster main"},
 	} {
 		if _, err := here.withCluster(site, c.opt); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)
@@ -148,7 +148,7 @@ func TestInviteOneMore(t *testing.T) {
 	for text, want := range map[string]string{
 		"lb02=192.0.2.12": "",
 		"lb02=192.0.2.15": "lb02 has the address 192.0.2.12",
-		"lb04=192.0.2.13": "192.0.2.13 is w1 of the cluster main already",
+		"lb04=192.0.2.13": "192.0.2.13 is already the address of w1 in the cluster main",
 		"l b=192.0.2.16":  "nothing was changed",
 	} {
 		_, files, err := here.withNode(site, site.Clusters[0], balancer(t, text))

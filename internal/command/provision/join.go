@@ -111,8 +111,8 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 	case standalone:
 		return j.start(ctx, func() error { return nil })
 	case moves:
-		h.progress("solovip is restarting in the new cluster. Run the same join command right away on any node that has not joined " +
-			"yet, because it may lose its VIPs.")
+		h.progress("solovip is restarting in the new cluster. Any node that has not joined yet may now lose its VIPs, " +
+			"so run the same join command on those nodes right away.")
 		return systemctl(ctx, "restart", unitname.Unit())
 	}
 	return j.rejoin(ctx)
@@ -145,8 +145,8 @@ func (j joiner) confirmMove(ctx context.Context) error {
 			"hold them.\n  To move %[1]s as well, run `solovip invite NAME=ADDRESS` on the new witness.\n"+
 			"  Otherwise, first remove the VIPs from this host's configuration", strings.Join(left, " and "))
 	}
-	if !j.opt.Confirm("This host belongs to another cluster. To leave it, solovip will restart and release its VIPs. No node can take " +
-		"over until all nodes have done the same. Go on?") {
+	if !j.opt.Confirm("This host belongs to a different cluster. To leave that cluster, solovip will restart and release its " +
+		"VIPs. No node can take over until all nodes have done the same. Go on?") {
 		return errors.New("nothing was changed")
 	}
 	return nil
@@ -244,7 +244,7 @@ func (j joiner) copyAdvice() string {
 		"  scp -p %[2]s root@%[3]v:%[2]s\n\nand copy the scripts and files that it refers to. Copy %[4]s too, if it has guards or "+
 		"other blocks of its own.\nThen adjust these lines in this host's copy of %[2]s:\n"+
 		"  priority                        each node has its own\n"+
-		"  unicast_src_ip, unicast_peer    if present: this host's address, and those of the others\n"+
+		"  unicast_src_ip, unicast_peer    if present: this host's address, and those of the other nodes\n"+
 		"Then run this again.",
 		from.Name, j.opt.KeepalivedConf, j.self.Addr, j.conf())
 }
@@ -379,7 +379,8 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 	} else if advice := j.checkAdvice(now); advice != "" {
 		text = advice
 	} else if b := now.Bucket; b != nil && !b.Votes {
-		text = j.self.Name + " cannot take over yet: the bucket has no vote, because " + b.Why + ". `solovip status` says what to do."
+		text = j.self.Name + " cannot take over yet: the bucket cannot act as the tie-breaker, because " +
+			b.Why + ". `solovip status` says what to do."
 	} else if i := slices.IndexFunc(now.Problems, func(p health.Problem) bool { return p.Kind == health.FilesDiffer }); i >= 0 {
 		text = fmt.Sprintf("%s is ready to take over, but the configurations differ. %s: %s.\n"+
 			"Compare %s with the same file on another node: guards are not copied automatically.",
@@ -387,7 +388,7 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 	}
 	switch {
 	case now.Mode == arbiter.ModeQuorum.String() && len(others) > 0 && !j.got.Guest:
-		text = "solovip is running, but will take no VIP until it has reached all members once."
+		text = "solovip is running, but will not take a VIP until it has been in contact with every member at least once."
 	case j.got.Guest || notAdmitted(now):
 		text = fmt.Sprintf("solovip is running, but this host is not a member of the cluster yet.\n"+
 			"If %s on the other nodes has guards or other blocks that are missing here, copy them and restart solovip.\n"+
@@ -398,12 +399,12 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 		}
 		return text
 	case isolated(now):
-		text = fmt.Sprintf("solovip is running, but reaches no other member. Open TCP and UDP %d between all hosts.",
+		text = fmt.Sprintf("solovip is running, but reaches no other member. Open TCP and UDP port %d between all hosts.",
 			j.cfg.Cluster.MeshPort)
 	}
 	if len(others) > 0 {
-		text += fmt.Sprintf("\nJoin %s now, too. Until then, a failover can leave a VIP on two nodes, if keepalived or a standalone "+
-			"solovip is running there.",
+		text += fmt.Sprintf("\nJoin %s now, too. If keepalived or a standalone solovip is running there, "+
+			"a failover can leave a VIP on two nodes until you do.",
 			strings.Join(others, " and "))
 	}
 	return text

@@ -106,8 +106,8 @@ func (j joiner) checkNothingIsLost(ctx context.Context) error {
 	}
 	old, _ := LoadForAnyHost(j.opt.KeepalivedConf, config.Options{}) // keepalived runs with what is sound in it
 	if lost := lacking(old, j.cfg); len(lost) > 0 {
-		return fmt.Errorf("nothing was changed: keepalived serves %[1]s from its file %[2]s, but that is missing in %[3]s. Either add "+
-			"it to that file, or remove %[3]s so that solovip uses %[2]s",
+		return fmt.Errorf("nothing was changed: keepalived serves %[1]s from its file %[2]s, but solovip would not, "+
+			"because %[3]s does not define it. Either add it to %[3]s, or remove %[3]s so that solovip uses %[2]s",
 			strings.Join(lost, ", "), j.opt.KeepalivedConf, j.conf())
 	}
 	return nil
@@ -130,7 +130,8 @@ func (j joiner) checkScripts(unit string, standalone bool) error {
 		j.progress("%s", found.String())
 		return nil
 	}
-	return fmt.Errorf("nothing was changed: a failed check would not move the VIP.\n%sChange that on each node, and run this again",
+	return fmt.Errorf("nothing was changed: a check script stops keepalived to move the VIP, which would have no effect once "+
+		"solovip has replaced keepalived.\n%sFix this on each node, and run this again",
 		found.String())
 }
 
@@ -188,7 +189,7 @@ func (j joiner) checkPeerCanHold(ctx context.Context) error {
 	}
 	return fmt.Errorf("this host holds %v now, and no other node answers at TCP port %d: join %s first, with the same token, then run "+
 		"this again.\n  If that node has already joined, open the port between the nodes.\n"+
-		"  If it prints this same message, stop keepalived on one of the two",
+		"  If that node prints this same message, stop keepalived on one of the two nodes",
 		vips[held], j.cfg.Cluster.MeshPort, strings.Join(others, " or "))
 }
 

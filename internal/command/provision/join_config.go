@@ -77,10 +77,11 @@ func (j joiner) draftConfig() (files drafts, change string, err error) {
 		case cfg.Permits(), cfg.Cluster.Pos.File == j.cluster():
 			return files, "", nil
 		default:
-			return files, "includes the cluster now, in place of its own block", j.replaceVetoBlock(files, present, cfg.Cluster)
+			return files, "now includes cluster.conf instead of its own cluster block",
+				j.replaceVetoBlock(files, present, cfg.Cluster)
 		}
 		files[j.conf()] = fmt.Appendf(bytes.TrimRight(present, "\n"), "\n\n# The members of the cluster.\ninclude cluster.conf\n")
-		return files, "includes the cluster now", nil
+		return files, "now includes cluster.conf", nil
 	}
 	next, err := ProposeConfig(j.opt.KeepalivedConf)
 	if next != string(present) {
@@ -149,7 +150,9 @@ func (j joiner) validate(files drafts) (*config.Config, error) {
 	case sent.Cluster == nil:
 		return nil, errors.New("nothing was changed: the witness sent no cluster block. Upgrade solovip on the witness, and run this again")
 	case site.Cluster != nil && site.Cluster.Name != sent.Cluster.Name:
-		return nil, fmt.Errorf("nothing was changed: %s has a block of the cluster %s, and this token is for %s: write `include cluster.conf` in its place, and run this again", site.Cluster.Pos.File, site.Cluster.Name, sent.Cluster.Name)
+		return nil, fmt.Errorf("nothing was changed: %s has a block for the cluster %s, but this token is for the cluster %s: "+
+			"replace that block with `include cluster.conf`, and run this again",
+			site.Cluster.Pos.File, site.Cluster.Name, sent.Cluster.Name)
 	}
 	if !report.HasErrors() {
 		j.opt.Check(site, report, j.got.Name)
@@ -161,7 +164,8 @@ func (j joiner) validate(files drafts) (*config.Config, error) {
 	for _, f := range report.Errors() {
 		fmt.Fprintln(&text, f)
 	}
-	return nil, fmt.Errorf("nothing was changed: solovip could not start with %s and the blocks of the cluster:\n%s", j.conf(), text.String())
+	return nil, fmt.Errorf("nothing was changed: solovip could not start with %s and the cluster's configuration:\n%s",
+		j.conf(), text.String())
 }
 
 // install writes the keys and the configuration. change is from draftConfig; empty: the operator has seen the file.
@@ -209,8 +213,8 @@ func (j joiner) backUpClusterConf(next []byte) error {
 	if err := writeSecrets(map[string][]byte{backup: present}); err != nil {
 		return err
 	}
-	j.progress("%s will get the blocks of the new cluster. This host's metrics, alert and other blocks are kept. The previous file is "+
-		"saved as %s.", j.cluster(), backup)
+	j.progress("%s will be updated with the new cluster's configuration. This host's `metrics` and `alert` settings and any other "+
+		"blocks are kept. The previous file is saved as %s.", j.cluster(), backup)
 	return nil
 }
 
@@ -287,6 +291,7 @@ func checkKeepalivedArgs(args []string, file string, chosen bool) error {
 	if slices.EqualFunc(theirs.Nodes, nobodys.Nodes, func(a, b *syntax.Node) bool { return a.String() == b.String() }) {
 		return nil
 	}
-	return fmt.Errorf("nothing was changed: keepalived is running with -i %s, and %s depends on that. solovip uses the host name "+
-		"instead: write @%s in place of @%[1]s in the file on all nodes, and run this again", id, file, host)
+	return fmt.Errorf("nothing was changed: keepalived is running with -i %s, and %s has lines that depend on this ID. "+
+		"solovip uses the host name instead: replace @%[1]s with @%[3]s in the file on all nodes, and run this again",
+		id, file, host)
 }

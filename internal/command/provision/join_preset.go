@@ -59,7 +59,8 @@ func (j joiner) presetBlocks(ctx context.Context) (string, error) {
 	}
 	seen, err := surveyLinks(ctx, instances, j.cfg.Cluster.Nodes)
 	if err != nil {
-		return "", fmt.Errorf("nothing was changed: this host cannot tell whether the VIPs are free. Fix this, and run it again: %w", err)
+		return "", fmt.Errorf("nothing was changed: this host cannot tell whether the VIPs are free. "+
+			"Fix the following error, and run this again: %w", err)
 	}
 	if node, change := seen.nodeChange(offer.Preset); change != preset.Unchanged {
 		return "", j.outdatedPreset(node.String(), change)
@@ -123,13 +124,14 @@ func (j joiner) besideOwnInstances() (string, error) {
 	for _, vip := range offer.Addrs() {
 		own := instanceWith(j.cfg, vip)
 		if own.Name == "" {
-			return "", j.wrongPreset(fmt.Errorf("this host has its own instances in %s, and they lack the VIP %v: add the VIP to that "+
-				"file on each node, move the file away, or leave out --vip", file, vip))
+			return "", j.wrongPreset(fmt.Errorf("this host has its own instances in %s, and none of them has the VIP %v: "+
+				"add the VIP to that file on each node, move the file away, or omit --vip", file, vip))
 		}
 		peerHasPreset := offer.Peer != "" && offer.Change == preset.Unchanged
 		if peerHasPreset && own.VRID != offer.RouterID {
-			return "", fmt.Errorf("nothing was changed: %s has the VIP %v with the router ID %d, and %s with %d. "+
-				"Give both nodes the same instances, or move that file away", offer.Peer, vip, offer.RouterID, file, own.VRID)
+			return "", fmt.Errorf("nothing was changed: %s uses the VIP %v with the router ID %d, but %s on this host sets the "+
+				"router ID %d. Give both nodes the same instances, or move that file away",
+				offer.Peer, vip, offer.RouterID, file, own.VRID)
 		}
 	}
 	j.progress("This host keeps its own instances in %s.", file)
@@ -138,7 +140,7 @@ func (j joiner) besideOwnInstances() (string, error) {
 		return "", nil
 	}
 	if len(j.cfg.Guards)+len(j.cfg.HealthChecks) > 0 {
-		j.progress("It has guards of its own, so --check was not added: see docs/tasks/health.md to add the check yourself.")
+		j.progress("This host has guards of its own, so --check was not added: see docs/tasks/health.md to add the check yourself.")
 		return "", nil
 	}
 	return offer.Guard(instanceWith(j.cfg, offer.VIPs[0].Addr).Name, j.vipCheck()), nil
@@ -159,24 +161,25 @@ func (j joiner) wrongPreset(err error) error {
 	if j.founds || j.got.Offer.Peer != "" {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	return fmt.Errorf("nothing was changed: %w.\nTo change a value, run `solovip init` again where you ran it, and use its new token", err)
+	return fmt.Errorf("nothing was changed: %w.\n"+
+		"To change a value, run `solovip init` again on the same host as before, and use the new token", err)
 }
 
 // outdatedPreset returns the error for values that a running node does not have.
 func (j joiner) outdatedPreset(node string, change preset.Change) error {
-	what := "other values"
+	what := "different values"
 	switch change {
 	case preset.Untold:
 		return fmt.Errorf("nothing was changed: %s is running, but has not reported its VIPs. Check `solovip status` on that node, and "+
 			"run this again", node)
 	case preset.OtherVIPs:
-		what = "other VIPs"
+		what = "different VIPs"
 	case preset.OtherCheck:
-		what = "other checks"
+		what = "different checks"
 	case preset.OtherRouterID:
 		what = "a different router ID"
 	case preset.Unchanged:
 	}
-	return fmt.Errorf("nothing was changed: %s has %s than `solovip init` was given. Copy %s from that node, along with any "+
-		"keepalived.conf and scripts, and run this again", node, what, j.conf())
+	return fmt.Errorf("nothing was changed: the values given to `solovip init` do not match the node %s, which has %s. "+
+		"Copy %s from that node, along with any keepalived.conf and scripts, and run this again", node, what, j.conf())
 }

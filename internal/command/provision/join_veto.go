@@ -29,7 +29,7 @@ const handOverWithin = 5 * time.Minute
 // replaceVetoBlock drafts a solovip.conf that includes cluster.conf in place of the pair's own cluster block. The settings of that
 // block move to cluster.conf, except for those that the witness decides.
 func (j joiner) replaceVetoBlock(files drafts, present []byte, own *config.Cluster) error {
-	const byHand = "write `include cluster.conf` in its place, and run this again"
+	const byHand = "replace the block with `include cluster.conf`, and run this again"
 	sent, _ := config.Load(j.cluster(), config.Options{FS: files})
 	if sent.Cluster == nil || sent.Cluster.Name != own.Name {
 		return nil // validate refuses that
@@ -103,7 +103,7 @@ func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, unjoin
 	}
 	j.got.Present = witness.Present
 	if !slices.ContainsFunc(unjoined, func(name string) bool { return !slices.Contains(witness.Present, name) }) {
-		j.progress("%s has joined in the meantime, so this node joins as the second one.", peers)
+		j.progress("%s has joined in the meantime, so this node joins as the second node, without waiting in standby mode.", peers)
 		return j.startConfirmed(ctx, install)
 	}
 	if err := j.checkHandOver(now, peers); err != nil {
@@ -166,7 +166,8 @@ func (j joiner) checkHandOver(now status.Snapshot, peers string) error {
 		switch {
 		case c.Phase != status.Held:
 		case !hasTaker:
-			return fmt.Errorf("nothing was changed: %s would not take %s over: join that node first, then run this again", peers, c.Name)
+			return fmt.Errorf("nothing was changed: %s is not ready to take over %s: join that node first, then run this again",
+				peers, c.Name)
 		case exclusive:
 			return fmt.Errorf("nothing was changed: the guarded services of %s are running on this node: join %s first, then run this "+
 				"again. If that node prints the same message, move all VIPs to one node with `solovip handover`", c.Name, peers)

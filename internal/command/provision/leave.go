@@ -67,8 +67,8 @@ func (h Host) Leave(ctx context.Context, node string, resign func() error) error
 		_, err = client.Standby(ctx, false) // standby would outlast a restart, and a later join
 	}
 	if err = errors.Join(resignErr, err); err != nil {
-		return fmt.Errorf("%w.\nsolovip is still running on this host, and keeps its keys. Run `solovip member list` to see whether it "+
-			"is still a member.\n  If it is, fix what `solovip status` reports, and run this again.\n"+
+		return fmt.Errorf("%w.\nsolovip is still running on this host, and keeps its keys. Run `solovip member list` to see "+
+			"whether this host is still a member.\n  If it is, fix what `solovip status` reports, and run this again.\n"+
 			"  If it is not, run %s", err, h.manualLeave())
 	}
 	if err := systemctl(ctx, "disable", "--now", unitname.Unit(), "solovip-renew.timer"); err != nil {
@@ -80,7 +80,7 @@ func (h Host) Leave(ctx context.Context, node string, resign func() error) error
 	return h.report("%s has left. The other members update their cluster blocks automatically, unless their member list was written or "+
 		"edited by hand.\nsolovip cannot start on this host without its keys. To rejoin:\n"+
 		"  1. Run `solovip invite %[1]s=ADDRESS` on the witness.\n"+
-		"  2. Run the `solovip join` command that it prints on this host.", node)
+		"  2. On this host, run the `solovip join` command that `solovip invite` prints.", node)
 }
 
 // manualLeave returns the commands that stop solovip for good and remove its keys.

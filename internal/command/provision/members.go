@@ -84,7 +84,7 @@ func mergeNodes(c *config.Cluster, agreed []status.Member, guests []netip.Addr) 
 	for _, m := range agreed {
 		addr, err := netip.ParseAddr(m.Address)
 		if err != nil {
-			return nil, fmt.Errorf("the address of %s: %w", m.Name, err)
+			return nil, fmt.Errorf("the address of the member %s is not valid: %w", m.Name, err)
 		}
 		if !m.Witness {
 			now = append(now, config.Member{Name: m.Name, Addr: addr})

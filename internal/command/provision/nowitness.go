@@ -81,8 +81,9 @@ func (h Host) checkNoMember(ctx context.Context, nodes []config.Member) error {
 	case cfg.Permits():
 		return h.checkKeepsGuarantee()
 	case !cfg.Cluster.Veto:
-		return fmt.Errorf("nothing was changed: this host is in a pair already. To accept its mode, write `mode veto` into "+
-			"the cluster block in %s on both nodes, and run `solovip reload --all`", cfg.Cluster.Pos.File)
+		return fmt.Errorf("nothing was changed: this host is already in a pair without a witness. To accept the risk of split "+
+			"brain in such a pair, add `mode veto` to the cluster block in %s on both nodes, and run `solovip reload --all`",
+			cfg.Cluster.Pos.File)
 	case now.Node == "":
 		return nil
 	case isolated(now) && !slices.EqualFunc(cfg.Cluster.Nodes, nodes, sameMember):
@@ -92,7 +93,7 @@ func (h Host) checkNoMember(ctx context.Context, nodes []config.Member) error {
 }
 
 func (h Host) pairedAlready() error {
-	return fmt.Errorf("nothing was changed: this host is in a pair already.\n"+
+	return fmt.Errorf("nothing was changed: this host is already in a pair.\n"+
 		"  For a new join token, run `solovip invite`.\n"+
 		"  To correct a value before the other node has joined, run `systemctl stop solovip`, remove %s, and run this again", h.conf())
 }
@@ -136,7 +137,7 @@ func (d Dir) checkKeepsGuarantee() error {
 		return nil
 	}
 	return fmt.Errorf("nothing was changed: this host belongs to the cluster %s, which prevents split brain. "+
-		"To give that up, see \"Another mode\" in docs/reference/modes.md", cfg.Cluster.Name)
+		"To give up that protection, see \"Another mode\" in docs/reference/modes.md", cfg.Cluster.Name)
 }
 
 // found writes the files of the first node, and starts it.
@@ -165,15 +166,16 @@ func (j joiner) found(ctx context.Context) error {
 	}
 	if up, _ := j.probePeers(ctx); len(up) > 0 {
 		return fmt.Errorf("nothing was changed: %s answers at the mesh port %d.\n"+
-			"  If solovip is running on that host, run `solovip invite` there, and then run the join command that it prints here.\n"+
+			"  If solovip is running on that host, run `solovip invite` there, "+
+			"and then run the printed join command on this host.\n"+
 			"  If another program is using that port, add --mesh-port",
 			up[0], j.cfg.Cluster.MeshPort)
 	}
 	j.showConf(files, "will be")
 	j.progress(vetoRisk, j.cluster())
 	if slices.ContainsFunc(hostcheck.VIPsOf(j.cfg), isLocal) {
-		j.progress("This host holds a VIP now. If the other node cannot take over, the VIP will be down for a few seconds. It is safer " +
-			"to start with the other node.")
+		j.progress("This host holds a VIP now. If the other node cannot take over, the VIP will be down for a few seconds. " +
+			"It is safer to run this command on the other node instead.")
 	}
 	replacesKeepalived, err := keepalivedRuns(ctx)
 	if err != nil {
@@ -181,7 +183,7 @@ func (j joiner) found(ctx context.Context) error {
 	}
 	mayMoveVIP := j.runs || replacesKeepalived
 	if mayMoveVIP && !j.opt.Confirm(j.startQuestion()) {
-		return errors.New("nothing was changed: answer y, or add --yes")
+		return errors.New("nothing was changed: to proceed, answer y, or add --yes")
 	}
 	if err := j.install(j.got.MeshKey, files, ""); err != nil {
 		return err

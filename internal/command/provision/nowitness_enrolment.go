@@ -31,7 +31,7 @@ func (h Host) invitePeer(ctx context.Context, c *config.Cluster) error {
 	}
 	now, err := h.nodeStatus(ctx)
 	if err != nil && hasSystemd() {
-		return errors.New("solovip does not answer here, so it could not take over during the join: " +
+		return errors.New("solovip is not responding on this host, so this node could not take over while the other node joins: " +
 			"run `systemctl enable --now solovip`, or `solovip init --no-witness` again")
 	}
 	if reachable(now, peer.Name) {
@@ -105,7 +105,7 @@ func (h Host) awaitEndOfInvitation(ctx context.Context, a *enrol.Authority, peer
 func (h Host) pairForPeer(c *config.Cluster, peer config.Member) ([]enrol.Cluster, error) {
 	key, err := os.ReadFile(c.KeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("the mesh key: %w", err)
+		return nil, fmt.Errorf("cannot read the mesh key: %w", err)
 	}
 	offer := func(ctx context.Context) (preset.Offer, error) {
 		p, err := h.loadPreset(c.Name)

@@ -212,7 +212,7 @@ func (h Host) correctPreset(ctx context.Context, c *config.Cluster, p preset.Pre
 			"  For a new join token, run `solovip invite`", node, c.Name, h.conf())
 	}
 	if p.IsSet() {
-		h.progress("The nodes of %s now get the VIPs %v with the router ID %d.", c.Name, p.Addrs(), p.RouterID)
+		h.progress("When the nodes of %s join, they will now get the VIPs %v with the router ID %d.", c.Name, p.Addrs(), p.RouterID)
 	} else {
 		h.progress("The nodes of %s will get no VIP and no check when they join: each needs its own keepalived.conf.", c.Name)
 	}

@@ -74,11 +74,11 @@ func FuzzPresetCheck(f *testing.F) {
 func TestOwnInstancesStay(t *testing.T) {
 	t.Parallel()
 	for want, offer := range map[string]preset.Offer{
-		"1 with ID 51, 1 guards":        {Preset: samplePreset("192.0.2.100")},
-		"with the router ID 100":        {Preset: samplePreset("192.0.2.100"), Peer: "lb02"},
-		"they lack the VIP 192.0.2.101": {Preset: samplePreset("192.0.2.101")},
-		"1 with ID 51, 0 guards":        {Preset: samplePreset("192.0.2.100"), Peer: "lb02", Change: preset.OtherCheck},
-		"with ID 51, 0 guards":          {Preset: samplePreset("192.0.2.101"), Peer: "lb02", Change: preset.OtherVIPs},
+		"1 with ID 51, 1 guards":               {Preset: samplePreset("192.0.2.100")},
+		"with the router ID 100":               {Preset: samplePreset("192.0.2.100"), Peer: "lb02"},
+		"none of them has the VIP 192.0.2.101": {Preset: samplePreset("192.0.2.101")},
+		"1 with ID 51, 0 guards":               {Preset: samplePreset("192.0.2.100"), Peer: "lb02", Change: preset.OtherCheck},
+		"with ID 51, 0 guards":                 {Preset: samplePreset("192.0.2.101"), Peer: "lb02", Change: preset.OtherVIPs},
 	} {
 		cfg, err := draftBesideKeepalived(t, offer)
 		got := fmt.Sprint(err)

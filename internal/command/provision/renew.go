@@ -89,7 +89,7 @@ func (h Host) revokeToken() error {
 	}
 	ended, err := a.Withdraw(time.Now())
 	if ended {
-		h.progress("The last join token has expired. If a host still has to join, run `solovip invite` for a new one.")
+		h.progress("The last join token has been revoked. If a host still has to join, run `solovip invite` for a new one.")
 	}
 	return err
 }
@@ -102,7 +102,7 @@ func (h Host) renewCertificate(ctx context.Context, site *config.Site, id enrol.
 	if err := cmp.Or(err, dueErr); err != nil {
 		return nil, err
 	}
-	const join = "run `solovip invite` on the witness, and then run the join command that it prints on this host"
+	const join = "run `solovip invite` on the witness, and then run the printed join command on this host"
 	var next []byte
 	switch onWitness := enrol.Exists(h.enrolment()); {
 	case now.Before(from) && (!force || !onWitness): // a wrong clock must not replace a good certificate
@@ -110,7 +110,8 @@ func (h Host) renewCertificate(ctx context.Context, site *config.Site, id enrol.
 		if onWitness {
 			other = "run `solovip renew --force`"
 		}
-		return nil, fmt.Errorf("the certificate %s is not valid before %s: set the clock of this host; if it is right, %s", h.cert(), from.UTC().Format("2006-01-02 15:04 MST"), other)
+		return nil, fmt.Errorf("the certificate %s is not valid before %s: correct the clock of this host; "+
+			"if the clock is already right, %s", h.cert(), from.UTC().Format("2006-01-02 15:04 MST"), other)
 	case now.After(until) && !onWitness:
 		return nil, fmt.Errorf("the certificate %s expired on %s, and only a valid one can be renewed: %s", h.cert(), until.UTC().Format(time.DateOnly), join)
 	case now.Before(from) || now.After(until):
@@ -129,7 +130,7 @@ func (h Host) renewCertificate(ctx context.Context, site *config.Site, id enrol.
 	if err := writeSecrets(map[string][]byte{h.cert(): next}); err != nil {
 		return nil, err
 	}
-	return next, h.report("The certificate %s is renewed, and valid until %s.", h.cert(), until.UTC().Format(time.DateOnly))
+	return next, h.report("The certificate %s has been renewed, and is valid until %s.", h.cert(), until.UTC().Format(time.DateOnly))
 }
 
 // lacksAddress reports whether this host has the address, and its certificate is only for other ones.
@@ -146,12 +147,12 @@ func (h Host) readdress(ctx context.Context, id enrol.Identity, addr netip.Addr)
 	}
 	next, err := a.Readdress(id, addr, time.Now())
 	if err != nil {
-		return nil, fmt.Errorf("the certificate %s is not for %v, and cannot be renewed: %w", h.cert(), addr, err)
+		return nil, fmt.Errorf("the certificate %s is not valid for the address %v, and cannot be renewed: %w", h.cert(), addr, err)
 	}
 	if err := writeSecrets(map[string][]byte{h.cert(): next}); err != nil {
 		return nil, err
 	}
-	h.progress("The certificate %s is renewed for the new address %v.", h.cert(), addr)
+	h.progress("The certificate %s has been renewed for the new address %v.", h.cert(), addr)
 	if !hasSystemd() {
 		return next, nil
 	}
@@ -251,7 +252,8 @@ func rotateKey(cluster *config.Cluster, now time.Time, begin bool, wait time.Dur
 	}
 	missing, err := awaitKey(witness, wait, cluster, keys.Fingerprint())
 	if err != nil {
-		return "", fmt.Errorf("the mesh key of %s is not changed yet, because it is not known which nodes have the current key: %w",
+		return "", fmt.Errorf("the mesh key of %s has not been changed yet, because the witness did not report which "+
+			"nodes have the current key: %w",
 			cluster.Name, err)
 	}
 	again := ""
@@ -259,8 +261,9 @@ func rotateKey(cluster *config.Cluster, now time.Time, begin bool, wait time.Dur
 		again = ". A second change will follow, because --mesh-key was given while this one was in progress"
 	}
 	if len(missing) > 0 {
-		message = "the mesh key is not changed yet. The change continues automatically once the current key has been fetched by " +
-			strings.Join(missing, " and ") + ". To speed it up, run `solovip renew` there, and then on this host" + again
+		message = "the mesh key has not been changed yet. The change continues automatically once the current key has been " +
+			"fetched by " + strings.Join(missing, " and ") + ". To speed it up, run `solovip renew` there, " +
+			"and then on this host" + again
 		if keys.Turning() && age > stepTimeout || wanted && now.Sub(requested.ModTime()) > stepTimeout {
 			return "", errors.New(cluster.Name + ": " + message)
 		}
@@ -274,7 +277,7 @@ func rotateKey(cluster *config.Cluster, now time.Time, begin bool, wait time.Dur
 		return "", err
 	}
 	if !next.Turning() {
-		return "the mesh key is changed" + again, nil
+		return "the mesh key has been changed" + again, nil
 	}
 	if wanted && !keys.Turning() {
 		err = os.Remove(marker)

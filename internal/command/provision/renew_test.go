@@ -116,13 +116,13 @@ func TestWishForAMeshKeyIsKept(t *testing.T) {
 		begin, fetched bool
 		says           string
 	}{
-		{true, false, "is not changed yet"},
+		{true, false, "has not been changed yet"},
 		{false, true, "is being changed"},
 		{true, true, "A second change will follow"},
-		{false, true, "is changed. A second change will follow"},
+		{false, true, "has been changed. A second change will follow"},
 		{false, true, "is being changed"},
 		{false, true, "is being changed"},
-		{false, true, "is changed"},
+		{false, true, "has been changed"},
 		{false, true, ""},
 	} {
 		said, err := rotateKey(cluster, time.Now(), step.begin, 0, func() (control.WitnessSnapshot, error) {
@@ -148,8 +148,8 @@ func TestRenewSaysWhatItDid(t *testing.T) {
 	}{
 		{"fresh", now, false, true, "needs no renewal yet"},
 		{"ended", now.AddDate(-3, 0, 0), false, false, "solovip invite"},
-		{"ended on the witness", now.AddDate(-3, 0, 0), true, true, "is renewed, and valid until"},
-		{"not valid yet", now.AddDate(0, 1, 0), true, false, "set the clock"},
+		{"ended on the witness", now.AddDate(-3, 0, 0), true, true, "has been renewed, and is valid until"},
+		{"not valid yet", now.AddDate(0, 1, 0), true, false, "correct the clock"},
 	} {
 		var said bytes.Buffer
 		h := Host{Dir: Dir(t.TempDir()), Out: &said}

@@ -22,7 +22,7 @@ func (r reverter) checkAdverts(ctx context.Context) error {
 	if found == "" || r.opt.Insist(found+". Without adverts, keepalived will hold the VIP on both hosts. Go on?") {
 		return nil
 	}
-	return errors.New("let VRRP (IP protocol 112) pass between the nodes, or answer y; --yes does not answer this question")
+	return errors.New("allow VRRP (IP protocol 112) between the nodes, or answer y; --yes does not answer this question")
 }
 
 // reportedBlock returns the problem that one balancer lacks the packets of another; empty: there is none. A holder has no other way to

@@ -26,7 +26,7 @@ const wayBackByHand = `see "The way back" in docs/tasks/migrating.md`
 // checkRealKeepalived returns an error unless systemd could start the real keepalived here.
 func checkRealKeepalived(ctx context.Context) error {
 	if !hasSystemd() {
-		return errors.New("there is no systemd here: " + wayBackByHand)
+		return errors.New("this command needs systemd, which is not running on this host. To switch back by hand, " + wayBackByHand)
 	}
 	hasUnit, err := systemctlConfirms(ctx, "list-unit-files", unitname.KeepalivedUnit)
 	if err != nil {
@@ -38,8 +38,8 @@ func checkRealKeepalived(ctx context.Context) error {
 	}
 	program, _ = filepath.EvalSymlinks(program) // it has just been found
 	if filepath.Base(program) == "solovip" {
-		return errors.New("solovip runs under the name keepalived on this host until the package solovip-keepalived is removed: " +
-			wayBackByHand)
+		return errors.New("on this host, the program keepalived is really solovip. To get the real keepalived back, " +
+			"remove the package solovip-keepalived: " + wayBackByHand)
 	}
 	return nil
 }
@@ -52,13 +52,14 @@ func (r reverter) checkConfig(ctx context.Context) error {
 	case len(r.cfg.Instances) == 0 && len(r.cfg.Virtual.Servers) == 0:
 		return fmt.Errorf("%s has no VIP and no virtual server: run this as root on a node", r.conf())
 	case len(lost) > 0:
-		return fmt.Errorf("solovip serves %s, but that is missing in %s: add it to that file, or specify keepalived's file with --config",
+		return fmt.Errorf("solovip serves %s, but keepalived would not, because %s does not define it. Add it to that file, "+
+			"or specify keepalived's file with --config",
 			strings.Join(lost, ", "), file)
 	case r.cfg.Cluster == nil && r.now.Members != nil:
-		return fmt.Errorf("this host is a member of a cluster, and %s has no cluster block: restore the block, and run this again",
+		return fmt.Errorf("this host is a member of a cluster, but %s has no cluster block: restore the block, and run this again",
 			r.conf())
 	case r.cfg.Cluster != nil && r.cfg.Cluster.KeyFile == "":
-		return errors.New("this cluster has no mesh key: " + wayBackByHand)
+		return errors.New("this command does not support a cluster without a mesh key. To switch back by hand, " + wayBackByHand)
 	}
 	if err := r.checkWithKeepalived(ctx, configTestTimeout); err != nil {
 		return err
@@ -66,7 +67,8 @@ func (r reverter) checkConfig(ctx context.Context) error {
 	guarded := strings.Join(guardedServices(r.cfg), ", ")
 	if guarded != "" && !r.opt.Insist("These guarded services will stop with solovip: "+guarded+". Do keepalived's notify scripts "+
 		"start them?") {
-		return fmt.Errorf("let notify scripts in %s start and stop %s, then answer y; --yes does not answer this question", file, guarded)
+		return fmt.Errorf("add notify scripts to %s that start and stop %s, then answer y; --yes does not answer this question",
+			file, guarded)
 	}
 	return nil
 }
@@ -167,7 +169,8 @@ func (r reverter) runningPeers(ctx context.Context) (running []peer, err error) 
 		case state == peerRuns:
 			running = append(running, p)
 		case holds: // a firewall may refuse in its place
-			return nil, fmt.Errorf("%s holds a VIP, and does not answer at TCP %s: open that port, and run this again", p.name, p.addr)
+			return nil, fmt.Errorf("%s holds a VIP, but does not answer at TCP %s: open that port, and run this again",
+				p.name, p.addr)
 		case state == peerUnknown:
 			question := p.name + " does not answer. If solovip is running on that host, now or after a reboot, both hosts may hold a " +
 				"VIP. Is it powered off?"

@@ -19,7 +19,8 @@ func stateDevice() uint64 {
 // adviseQuorum warns if the leases of a new witness would wear out the device.
 func (h Host) adviseQuorum(device uint64) {
 	if unix.Major(device) == mmcMajor {
-		h.progress("This host keeps its data on an SD card or eMMC, which the writes of mode lease wear out. Mode quorum writes almost "+
-			"nothing.\nTo use it, remove %s before a node joins, and run this again with --quorum.", h.conf())
+		h.progress("This host keeps its data on an SD card or eMMC, which the frequent writes in mode lease will wear out. "+
+			"Mode quorum writes almost nothing.\n"+
+			"To use mode quorum, remove %s before a node joins, and run this again with --quorum.", h.conf())
 	}
 }

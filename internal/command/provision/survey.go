@@ -117,8 +117,8 @@ func (s survey) checkStrangers(p preset.Preset) error {
 			_, isAnnounced := l.nodeAdvert(v.Addr()) // then it may have a virtual MAC address
 			strangers := slices.DeleteFunc(slices.Clone(l.stations[v.Addr()]), l.isNode)
 			if len(strangers) > 0 && !isAnnounced {
-				return fmt.Errorf("the VIP %v is in use: the device %v on %s answers for it. Free it, or choose a different address "+
-					"with --vip",
+				return fmt.Errorf("the VIP %v is in use: the device %v on %s answers for it. Free that address, "+
+					"or choose a different address with --vip",
 					v.Addr(), strangers[0], l.Interface)
 			}
 		}

@@ -86,7 +86,8 @@ func (t Ticket) seal(i invitation) ([]byte, error) {
 }
 
 // anotherTicket is the remedy for a ticket that does not work any more.
-const anotherTicket = "run `solovip invite` on a node that has joined to get a new one; if none has joined, run `solovip init` again"
+const anotherTicket = "run `solovip invite` on a node that has joined to get a new token; " +
+	"if no node has joined, run `solovip init` again"
 
 // redeem fetches and decrypts the invitation.
 func (t Ticket) redeem(ctx context.Context) (i invitation, err error) {
@@ -103,7 +104,7 @@ func (t Ticket) redeem(ctx context.Context) (i invitation, err error) {
 		return i, errors.New("the join token is not the latest one: " + anotherTicket)
 	}
 	if err := format.Decode(text, &i); err != nil {
-		return i, fmt.Errorf("the invitation: %w", err)
+		return i, fmt.Errorf("cannot read the invitation in the bucket: %w", err)
 	}
 	return i, nil
 }

@@ -69,7 +69,8 @@ func (j joiner) checkTraffic(ctx context.Context) error {
 		advised[b.to.Name] = true
 	}
 	if slices.ContainsFunc(found, func(b blockage) bool { return b.fatal }) {
-		return fmt.Errorf("nothing was started or stopped, because this traffic does not arrive:\n%s\nThen run this again", &text)
+		return fmt.Errorf("nothing was started or stopped, because this traffic does not arrive:\n"+
+			"%s\nAllow this traffic, and run this again", &text)
 	}
 	j.progress("solovip can start, but this traffic does not arrive:\n%s", &text)
 	return nil
@@ -146,7 +147,7 @@ func (j joiner) testAdverts(ctx context.Context) []blockage {
 	if !heldElsewhere(ctx, j.cfg) || slices.Max(advertisedPriorities(ctx, j.cfg.Instances)) > 0 {
 		return nil
 	}
-	text := firewall.Flow{Protocol: firewall.VRRP}.String() + ". Without adverts the cluster is DEGRADED"
+	text := firewall.Flow{Protocol: firewall.VRRP}.String() + ". Without VRRP adverts, the cluster's status will be DEGRADED"
 	return []blockage{{to: j.self, text: text}}
 }
 
@@ -191,7 +192,7 @@ func (j joiner) testPeer(ctx context.Context, peer config.Member) []blockage {
 	}
 	b := j.meshBlockage(peer, firewall.TCP)
 	if j.got.Guest || !answersOnLink(ctx, interfaceOf(j.self.Addr), peer.Addr) { // a guest may have come to replace it
-		b.text += ", unless that host is off or does not have the address " + peer.Addr.String()
+		b.text += ", unless that host is powered off or does not have the address " + peer.Addr.String()
 		b.fatal = false
 	}
 	return []blockage{b}

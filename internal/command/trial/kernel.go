@@ -86,7 +86,8 @@ func strangers(table lvs.Table, keys []lvs.ServiceKey, known map[lvs.ServiceKey]
 		for _, d := range table[key].Destinations {
 			listed := slices.ContainsFunc(all, func(s Server) bool { return s.Addr == d.Addr })
 			if !listed && !slices.ContainsFunc(known[key], func(at netip.AddrPort) bool { return isAt(d, at) }) {
-				all = append(all, Server{Addr: d.Addr, Verdict: Down, Why: []string{"it is not in the configuration"}, InTable: true, Weight: d.Weight})
+				why := []string{"this real server is not in the configuration"}
+				all = append(all, Server{Addr: d.Addr, Verdict: Down, Why: why, InTable: true, Weight: d.Weight})
 			}
 		}
 	}

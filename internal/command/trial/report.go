@@ -118,7 +118,7 @@ func (r Report) Summary() string {
 	text := fmt.Sprintf("real servers: %d up, %d down, %d not checked\n", r.Count(Up), r.Count(Down), r.Count(Unchecked))
 	switch {
 	case r.Unread != nil:
-		return text + fmt.Sprintf("the IPVS table cannot be read, which needs root: %v\n", r.Unread)
+		return text + fmt.Sprintf("the IPVS table cannot be read (reading it requires root): %v\n", r.Unread)
 	case !r.HasTable:
 		return text + "this host has no IPVS table to compare with\n"
 	}

@@ -66,7 +66,7 @@ func TestVerdicts(t *testing.T) {
 		"real servers: 2 up, 7 down, 1 not checked\nof the real servers that get traffic now, solovip would drop 5\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	for _, why := range []string{"/ill: status 503", "regex: missing closing )", "it is not in the configuration"} {
+	for _, why := range []string{"/ill: status 503", "regex: missing closing )", "this real server is not in the configuration"} {
 		if table := report.Dropped().Table(); !strings.Contains(table, why) || strings.Contains(table, "10.9.0.3") {
 			t.Errorf("want %q, and only those that are dropped:\n%s", why, table)
 		}

@@ -71,7 +71,8 @@ func planCluster(cfg *config.Config, host []netip.Addr, recordsID idSource) (*cl
 	switch {
 	case !ok:
 		return nil, refuse(cfg.Cluster.Pos,
-			"no witness of cluster %s has an address of this host (%s): add this host to the cluster block, or give it the address",
+			"no witness of cluster %s has an address of this host (%s): add this host to the cluster block as a witness, "+
+				"or configure the witness's address on this host",
 			cfg.Cluster.Name, settings.AddressList(host))
 	case !isWitness:
 		return nil, refuse(self.Pos, "this host (%s, %v) is a node of cluster %s: run `solovip node` here, not `solovip witness`",
@@ -250,7 +251,7 @@ func (c *cluster) snapshot() control.WitnessCluster {
 	}
 	select {
 	case <-c.port.ended:
-		snap.Trouble = fmt.Sprint("its mesh port cannot be used: ", c.port.err)
+		snap.Trouble = fmt.Sprint("the witness cannot listen on its mesh port: ", c.port.err)
 	default:
 	}
 	now := boottime.Now()
@@ -267,7 +268,7 @@ func (c *cluster) snapshot() control.WitnessCluster {
 		snap.Stop = status.StopOf(c.me, heard, snap.Judgement)
 		if why := outside(arbiter.Member{Name: c.me, Address: c.self.Addr}, *c.members.Load()); why != "" {
 			snap.Judgement = status.Judgement{}
-			const next = "on a node: solovip member list; then correct the cluster block there, and: solovip reload"
+			const next = "run `solovip member list` on a node; then correct the cluster block on that node, and run `solovip reload`"
 			snap.Judge([]health.Problem{{Kind: health.Members, Level: health.Degraded, Member: c.me, Text: why, Next: next}}, "")
 		}
 	}
@@ -293,7 +294,8 @@ func outside(self arbiter.Member, members arbiter.Members) string {
 	case !there:
 		return fmt.Sprintf("this witness is not a member of the cluster any more (%v)", members)
 	case m.Address != self.Address:
-		return fmt.Sprintf("the members know this witness by another address (%v), and cannot reach it", m.Address)
+		return fmt.Sprintf("the member list has a different address for this witness (%v), "+
+			"so the other members cannot reach it", m.Address)
 	}
 	return ""
 }

@@ -38,7 +38,8 @@ func (s *site) explain(ctx context.Context, cluster, id, claim string) (status.S
 		failures = append(failures, err.Error())
 	}
 	why := cmp.Or(strings.Join(failures, "; "), "no node that has this resource group is reachable")
-	return status.Snapshot{}, fmt.Errorf("the witness has to ask a node about %q, but %s: `solovip status` shows their last reports",
+	return status.Snapshot{}, fmt.Errorf("the witness could not get details about %q from any node (%s): "+
+		"`solovip status` shows the nodes' last reports",
 		claim, why)
 }
 
@@ -53,7 +54,8 @@ func (s *site) clusterCalled(name, id string) (*cluster, error) {
 		}
 	}
 	if len(found) != 1 {
-		return nil, fmt.Errorf("%d clusters of this witness fit the name %q and the id %q: its status lists them", len(found), name, id)
+		return nil, fmt.Errorf("%d clusters of this witness match the name %q and the id %q, but exactly one must: "+
+			"`solovip status` on the witness lists its clusters", len(found), name, id)
 	}
 	return found[0], nil
 }

@@ -55,8 +55,8 @@ func Setup(ctx context.Context, cfg *config.Config, s etcd.Setup) error {
 	}
 	defer c.Close()
 	if _, err := c.Do(ctx, witness.Swap{}); err != nil {
-		return fmt.Errorf("%s, this host, has no access: %w", self.Name, err)
+		return fmt.Errorf("this host (%s) has no access to etcd: %w", self.Name, err)
 	}
-	s.Say("ok: " + self.Name + ", this host, has access")
+	s.Say("ok: this host (" + self.Name + ") has access to etcd")
 	return nil
 }

@@ -138,7 +138,7 @@ func (v *voter) abstention() []health.Problem {
 	return []health.Problem{{
 		Kind: health.Witness, Level: health.Degraded, Member: v.roster.Self.Name,
 		Text: "the witness has just started, and does not vote yet", Next: "solovip status --watch; " +
-			"stop no other member until this has ended",
+			"do not stop any other member until the witness votes again",
 	}}
 }
 

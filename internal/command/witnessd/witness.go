@@ -87,7 +87,8 @@ func Run(ctx context.Context, opt member.Options) error {
 	if s.apply(first); len(s.clusters) == 0 {
 		_ = socket.Close() // nobody has sent a request yet
 		if len(s.problems) == 0 {
-			return fmt.Errorf("%s: %w: there is no cluster block: `solovip init` makes a cluster with this host as its witness", opt.File, member.ErrConfig)
+			return fmt.Errorf("%s: %w: there is no cluster block: `solovip init` creates a cluster with this host as its witness",
+				opt.File, member.ErrConfig)
 		}
 		return fmt.Errorf("%s: %w: there is no cluster that this witness can serve: %s", opt.File, member.ErrConfig, strings.Join(s.problems, "; "))
 	}
@@ -197,7 +198,8 @@ func planClusters(next *config.Site, host []netip.Addr, recordsID idSource) site
 		made, err := planCluster(&one, host, recordsID)
 		if err == nil && p.wanted[made.key] != nil {
 			err = refuse(c.Pos,
-				"cluster %s is already defined at %v, with the same mesh key: take one of the two out, or give it a key of its own",
+				"cluster %s is already defined at %v, with the same mesh key: "+
+					"remove one of the two blocks, or give each its own key",
 				c.Name, p.wanted[made.key].config.Cluster.Pos)
 		}
 		if err != nil {
@@ -215,7 +217,8 @@ func planClusters(next *config.Site, host []netip.Addr, recordsID idSource) site
 func (s *site) apply(next *config.Site) {
 	p := planSite(next)
 	if !sameWitness(s.block, next.Witness) {
-		p.problems = append(p.problems, "the witness block has changed: run `systemctl restart solovip-witness`")
+		p.problems = append(p.problems, "the witness block has changed, and a reload cannot apply that: "+
+			"run `systemctl restart solovip-witness`")
 	}
 	now := map[string]*cluster{}
 	var ending []*cluster
@@ -236,7 +239,8 @@ func (s *site) apply(next *config.Site) {
 	}
 	for _, c := range ending {
 		<-c.ended
-		s.log.Info("the witness has closed the gossip mesh of a cluster: it opens it again only if the cluster is still configured", "mesh", c.key)
+		s.log.Info("the witness has disconnected from the mesh of a cluster, and will reconnect if the cluster is still configured",
+			"mesh", c.key)
 	}
 	for _, key := range slices.Sorted(maps.Keys(p.wanted)) {
 		if now[key] != nil {

@@ -89,7 +89,7 @@ func TestWitnessOfManyClusters(t *testing.T) {
 		if err := <-s.ended; err != nil {
 			t.Errorf("RunWitness = %v", err)
 		}
-		if ended := strings.Count(s.log.String(), "has closed the gossip mesh of a cluster"); ended != 1 { // b, whose file was removed
+		if ended := strings.Count(s.log.String(), "has disconnected from the mesh of a cluster"); ended != 1 { // b, whose file was removed
 			t.Errorf("%d clusters were ended by reloads, want 1: one that is there still must go on with what it has promised, whatever its members are now\n%s", ended, &s.log)
 		}
 	}()
@@ -210,7 +210,7 @@ func TestWitnessOutside(t *testing.T) {
 		want    string
 	}{
 		{at("10.0.0.13"), ""},
-		{at("10.0.0.99"), "by another address (10.0.0.99)"},
+		{at("10.0.0.99"), "a different address for this witness (10.0.0.99)"},
 		{arbiter.Members{Epoch: 5}, "not a member of the cluster any more"},
 	} {
 		if got := outside(self, c.members); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
