@@ -44,7 +44,10 @@ type Claim struct {
 const MaxSize = 1 << 20
 
 // ErrForeign means that the object has something else than a record.
-var ErrForeign = Trouble{"the object was not written by solovip", "delete the object, or set a different url in the bucket block"}
+var ErrForeign = Trouble{
+	"the object in the bucket was not written by solovip",
+	"delete the object, or set a different url in the bucket block",
+}
 
 // Trouble is why a bucket has no vote, with the remedy. It has no secret, and is the same for as long as its cause lasts.
 type Trouble struct{ Why, Next string } //nolint:errname // the word of the status
@@ -60,7 +63,7 @@ func Decode(text []byte) (Record, error) {
 	var r Record
 	switch err := format.Decode(text, &r); {
 	case format.Refused(err):
-		return Record{}, Trouble{fmt.Sprintf("the object was written by a newer release of solovip (%v)",
+		return Record{}, Trouble{fmt.Sprintf("the object in the bucket was written by a newer release of solovip (%v)",
 			err), "upgrade solovip on this node: see upgrading.md"}
 	case err != nil || r.Node == "" || r.Stamp == 0:
 		return Record{}, ErrForeign

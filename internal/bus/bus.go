@@ -178,7 +178,7 @@ func (b *Bus) serve(ctx context.Context, cfg Config, change <-chan string) error
 		case <-ctx.Done():
 			return nil
 		case <-conn.Context().Done():
-			return errors.New("the connection to the bus is lost")
+			return errors.New("the connection to D-Bus was lost")
 		case name := <-change:
 			path, known := paths[name]
 			if !known {

@@ -111,7 +111,7 @@ func ReadFile(path string) ([]byte, error) {
 		return nil, &fs.PathError{Op: "read", Path: path, Err: errors.New("it is not a regular file")}
 	}
 	if info.Size() > maxFile {
-		return nil, &fs.PathError{Op: "read", Path: path, Err: errors.New("it is too large")}
+		return nil, &fs.PathError{Op: "read", Path: path, Err: errors.New("the file is too large")}
 	}
 	return os.ReadFile(path)
 }

@@ -78,7 +78,8 @@ func (x *Executor) armEach(gates []node.ArmGate) {
 		if err != nil && len(gates) > 1 {
 			x.armEach(gates[i : i+1])
 		} else if x.Claims.Claim(a.Claim).ungated = err; err != nil {
-			x.Post(node.AddressesDone{Claim: a.Claim, On: true, Err: fmt.Errorf("arm the gate: %w", err)})
+			x.Post(node.AddressesDone{Claim: a.Claim, On: true, Err: fmt.Errorf("set the nftables timeout that blocks the VIP "+
+				"when its permission expires: %w", err)})
 		}
 	}
 }
@@ -117,7 +118,7 @@ func Unguard(gate Gate, off []holding.Address) error {
 		return nil
 	}
 	if err := gate.Unguard(Gated(off)); err != nil {
-		return fmt.Errorf("take the addresses out of the gate: %w", err)
+		return fmt.Errorf("remove the released VIPs from solovip's nftables rules: %w", err)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (Untimed) Verify(*Claim) error { return nil }
 func (Untimed) KernelEnds() bool { return true }
 
 // ErrPending is returned by Verify if the resource is still being released. Its owner posts [node.AddressesDone] when that has ended.
-var ErrPending = errors.New("the release is under way")
+var ErrPending = errors.New("the resource group is still being released")
 
 // Journal is the run state: what a successor has to clean up if this process dies. It may list too much, but never too little.
 type Journal interface {
@@ -62,7 +62,7 @@ type Journal interface {
 	Forget(claim string)
 }
 
-var errLate = fmt.Errorf("%w: this process was stalled until its permission had ended", grant.ErrLate)
+var errLate = fmt.Errorf("%w: solovip was stalled until after this node's permission had expired", grant.ErrLate)
 
 // recordAll records the claims that are about to be taken, in a single write. If that fails, each claim tries again when its turn
 // comes, and reports the error.

@@ -15,9 +15,9 @@ type Services interface {
 }
 
 // ErrTooLate is the result of a start that would have begun after the end of the permission.
-var ErrTooLate = errors.New("the permission has expired meanwhile")
+var ErrTooLate = errors.New("this node's permission expired before the service could be started")
 
-var errNoAddresses = errors.New("the addresses are not on this host")
+var errNoAddresses = errors.New("the service was not started, because the VIPs are not on this host")
 
 // start starts services in their place among the resources. Those that run only on the holder need the permission, and all resources
 // unless they come before the address. A stop is never held back.

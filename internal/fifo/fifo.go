@@ -119,14 +119,15 @@ func (o *pipe) read(ctx context.Context) {
 			return
 		}
 		if err == nil {
-			o.log.Info("the reader of a notify FIFO has ended", "fifo", o.cfg.Path, "script", s.Args[0])
+			o.log.Info("the script that reads a notify FIFO has exited", "fifo", o.cfg.Path, "script", s.Args[0])
 			return
 		}
 		if time.Since(begun) > readLate {
 			pause = readAgain
 		}
-		o.log.Warn("the reader of a notify FIFO fails", "fifo", o.cfg.Path, "again_in", pause, "err", err)
-		o.trouble(&o.unread, "its reader fails: "+err.Error())
+		o.log.Warn("the script that reads a notify FIFO has failed, and will be restarted",
+			"fifo", o.cfg.Path, "again_in", pause, "err", err)
+		o.trouble(&o.unread, "the script that reads it has failed: "+err.Error())
 		select {
 		case <-time.After(pause):
 			o.trouble(&o.unread, "")
@@ -151,7 +152,7 @@ func (o *pipe) status(now time.Time) Status {
 	defer o.mu.Unlock()
 	s := Status{Path: o.cfg.Path, Waiting: len(o.lines), Lost: o.lost, Trouble: cmp.Or(o.unopened, o.unread)}
 	if s.Trouble == "" && o.file != nil && now.Sub(o.filled) > readWithin && holds(o.file) {
-		s.Trouble = "nobody reads it"
+		s.Trouble = "no program is reading it"
 	}
 	return s
 }

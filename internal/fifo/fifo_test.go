@@ -140,7 +140,7 @@ func TestUnreadLine(t *testing.T) {
 	p.Use(Config{Path: path})
 	p.Tell("one")
 	await.That(t, "the line is in the pipe", func() bool {
-		return await.Seen(t, p.all[0].status(time.Now().Add(time.Minute)).Trouble) == "nobody reads it"
+		return await.Seen(t, p.all[0].status(time.Now().Add(time.Minute)).Trouble) == "no program is reading it"
 	})
 	if s := p.Status(); len(s) != 0 {
 		t.Errorf("at once it says %+v", s)

@@ -67,7 +67,8 @@ func (o *pipe) tell(line string) {
 	if o.lines = append(o.lines, line); len(o.lines) > limit {
 		o.lines = o.lines[1:]
 		if o.lost++; o.lost == 1 {
-			o.log.Warn("a notify FIFO is full, and its oldest lines are dropped: does anybody read it?", "fifo", o.cfg.Path)
+			o.log.Warn("a notify FIFO is full, and its oldest lines are dropped: check that a program is reading the FIFO",
+				"fifo", o.cfg.Path)
 		}
 	}
 	wait.Wake(o.more)
@@ -209,7 +210,7 @@ func Check(path string) error {
 
 func isPipe(info fs.FileInfo) error {
 	if info.Mode()&fs.ModeNamedPipe == 0 {
-		return errors.New("it exists, but is not a named pipe: remove it")
+		return errors.New("the file exists, but is not a named pipe: remove it")
 	}
 	return nil
 }

@@ -28,8 +28,8 @@ type Error struct {
 
 // Error returns the cause and the remedy. The caller adds the place.
 func (e *Error) Error() string {
-	return fmt.Sprintf("it has format %.20s, and this solovip reads formats up to %d: install the release that wrote it, or "+
-		"a later one", e.Found, Current)
+	return fmt.Sprintf("the data has format %.20s, but this release of solovip reads only formats up to %d: "+
+		"install the release that wrote the data, or a later one", e.Found, Current)
 }
 
 // Refused reports whether the error is or wraps an *Error.

@@ -99,7 +99,8 @@ func (l *Log) flush() error {
 				_ = l.file.Close() // after an error the next attempt opens the file again
 				l.file = nil
 			}
-			return fmt.Errorf("%w: records waiting in memory: %d, dropped and only in the log: %d: free space in %s",
+			return fmt.Errorf("%w (records waiting in memory: %d; records dropped, which are now only in the log: %d): "+
+				"free some disk space in %s",
 				err, lines(l.waiting), l.dropped, l.cfg.Dir)
 		}
 		l.waiting = slices.Delete(l.waiting, 0, 1)

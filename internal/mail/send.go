@@ -76,7 +76,8 @@ func (s *sender) round(ctx context.Context) bool {
 			s.done(l)
 		case answered && refusal.ErrorCode()/100 == 5 && refusal.Reason != gomail.ErrSMTPMailFrom:
 			if !s.refused[l.To] {
-				s.log.Error("the relay refuses mail alerts for a recipient permanently: they are dropped", "to", l.To, "relay", relay.Relay, "err", err)
+				s.log.Error("the mail relay has permanently rejected mail to a recipient, "+
+					"so the alerts for that recipient are dropped", "to", l.To, "relay", relay.Relay, "err", err)
 			}
 			s.refused[l.To] = true
 			s.done(l)
@@ -123,7 +124,7 @@ func (s *sender) forgetOld() {
 	s.lost = 0
 	s.mu.Unlock()
 	if lost > 0 {
-		s.log.Error("mail alerts were dropped: too many waited, or for too long", "alerts", lost)
+		s.log.Error("mail alerts were dropped, because the queue was full or they had been queued for too long", "alerts", lost)
 		wait.Wake(s.changed)
 	}
 }
@@ -132,7 +133,7 @@ func (s *sender) forgetOld() {
 // if the relay has accepted it for at least one of them.
 func SendNow(ctx context.Context, relay config.Mail, subject, body string) error {
 	if relay.Relay == "" || len(relay.To) == 0 {
-		return errors.New("global_defs has no smtp_server, or no notification_email")
+		return errors.New("cannot send mail: set both smtp_server and notification_email in global_defs")
 	}
 	client, err := dial(ctx, relay)
 	if err != nil {
@@ -208,7 +209,7 @@ func authorities(file string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s has no certificate", file)
+		return nil, fmt.Errorf("%s contains no certificate in PEM format", file)
 	}
 	return pool, nil
 }

@@ -128,7 +128,8 @@ func (f *follower) warn(last entry, err error) {
 	case last.known:
 		f.log.Warn("track_file cannot be read: its last number stays valid", "file", f.path, "err", err, "number", last.number)
 	default:
-		f.log.Warn("track_file cannot be read: it has no number yet, so its instances do not preempt, and with weight 0 do not become master", "file", f.path, "err", err)
+		f.log.Warn("track_file cannot be read, and has no value yet. The instances that track it will not preempt; "+
+			"those that track it with weight 0 will not become master at all", "file", f.path, "err", err)
 	}
 	f.warned = err.Error()
 }
@@ -176,11 +177,11 @@ func number(text string) (int, error) {
 	}
 	text = text[:len(text)-len(strings.TrimLeft(text, digits))]
 	if text == "" {
-		return 0, fmt.Errorf("%.40q is not a number: write 0 into the file if all is well", line)
+		return 0, fmt.Errorf("%.40q is not a number: write a number into the file (0 means healthy)", line)
 	}
 	n, err := strconv.ParseInt(text, base, 64)
 	if n *= sign; err != nil || n < math.MinInt32 || n > math.MaxInt32 {
-		return 0, fmt.Errorf("a number like %s is too large", strconv.Quote(text))
+		return 0, fmt.Errorf("the number %s is out of range: it must fit into a signed 32-bit integer", strconv.Quote(text))
 	}
 	return int(n), nil
 }

@@ -12,8 +12,8 @@ import (
 // The reasons why a file that exists gives no number, besides those of the system.
 var (
 	errNoFile  = errors.New("it is not a regular file")
-	errEmpty   = errors.New("it is empty: write 0 into it if all is well")
-	errWritten = errors.New("it is being written")
+	errEmpty   = errors.New("the file is empty: write a number into it (0 means healthy)")
+	errWritten = errors.New("another process is still writing the file")
 )
 
 // space is what C's isspace accepts.

@@ -120,12 +120,12 @@ func TestErrorsKeepTheNumber(t *testing.T) {
 		logged  string
 		atStart string
 	}{
-		{"empty", func(path string) error { return os.WriteFile(path, nil, 0o600) }, "it is empty", "0"},
+		{"empty", func(path string) error { return os.WriteFile(path, nil, 0o600) }, "the file is empty", "0"},
 		{
 			"text", func(path string) error { return os.WriteFile(path, []byte("connection refused\n"), 0o600) }, "is not a number",
 			"unknown",
 		},
-		{"too large", func(path string) error { return os.WriteFile(path, []byte("4294967296\n"), 0o600) }, "too large", "unknown"},
+		{"too large", func(path string) error { return os.WriteFile(path, []byte("4294967296\n"), 0o600) }, "out of range", "unknown"},
 		{"unreadable", func(path string) error { return os.Symlink("health", path) }, "too many levels", "unknown"},
 		{"a device", func(path string) error { return os.Symlink(os.DevNull, path) }, "not a regular file", "0"},
 	} {

@@ -122,9 +122,12 @@ const (
 // Error returns the number and its meaning.
 func (c Code) Error() string {
 	meaning, known := map[Code]string{
-		Success: "success", Failed: "failed", BadArguments: "a parameter does not fit this host", Unimplemented: "the agent lacks the action",
-		NoPrivilege: "not privileged", NotInstalled: "something is not installed", NotConfigured: "the parameters are wrong", NotRunning: "not running",
-		Promoted: "promoted", FailedPromoted: "promoted, and failed", Degraded: "degraded", DegradedPromoted: "promoted, and degraded",
+		Success: "success", Failed: "failed",
+		BadArguments: "a parameter is invalid on this host", Unimplemented: "the agent does not implement this action",
+		NoPrivilege: "not privileged", NotInstalled: "a required component is not installed",
+		NotConfigured: "the parameters are wrong", NotRunning: "not running",
+		Promoted: "promoted", FailedPromoted: "failed in the promoted role",
+		Degraded: "degraded", DegradedPromoted: "degraded in the promoted role",
 	}[c]
 	if !known {
 		meaning = "not an OCF exit code"

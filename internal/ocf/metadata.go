@@ -27,7 +27,7 @@ func Describe(text []byte) (Description, error) {
 	in.Strict = false                                                                   // descriptions have a bare & now and then
 	in.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // the names are ASCII
 	if err := in.Decode(&agent); err != nil {
-		return Description{}, fmt.Errorf("its meta-data cannot be read: %w", err)
+		return Description{}, fmt.Errorf("the output of the agent's meta-data action cannot be parsed: %w", err)
 	}
 	var d Description
 	for _, p := range agent.Parameters {

@@ -26,12 +26,12 @@ func KeepCode() error {
 			_ = m.advise(unix.MADV_DONTNEED) // what only the start has used; if it stays, that only costs memory
 		}
 		if err := m.lock(lockOnFault); err != nil {
-			return named("the lock on the code", err)
+			return named("the memory lock (mlock) on the program code", err)
 		}
 	}
 	for _, m := range ahead {
 		if err := m.lock(0); err != nil {
-			return named("the lock on the code", err)
+			return named("the memory lock (mlock) on the program code", err)
 		}
 	}
 	return nil

@@ -91,11 +91,11 @@ func (f Favour) Apply() error {
 		for _, cpu := range f.CPUs {
 			set.Set(cpu)
 		}
-		errs = append(errs, named("the CPUs", threads(func(id int) error { return unix.SchedSetaffinity(id, &set) })))
+		errs = append(errs, named("the CPU affinity", threads(func(id int) error { return unix.SchedSetaffinity(id, &set) })))
 	}
 	if f.NoSwap {
 		// MCL_ONFAULT locks only pages that are used, not all that Go has reserved.
-		errs = append(errs, named("no swapping", unix.Mlockall(unix.MCL_CURRENT|unix.MCL_FUTURE|unix.MCL_ONFAULT)))
+		errs = append(errs, named("the memory lock (mlockall)", unix.Mlockall(unix.MCL_CURRENT|unix.MCL_FUTURE|unix.MCL_ONFAULT)))
 	}
 	return errors.Join(errs...)
 }

@@ -18,7 +18,8 @@ const (
 )
 
 // ErrLimit means that a search has ended without an answer.
-var ErrLimit = errors.New("the search takes more than a second, or too much memory: avoid nested repetitions such as (a+)+, or check a smaller page")
+var ErrLimit = errors.New("matching the regular expression takes more than a second, or too much memory: " +
+	"avoid nested repetitions such as (a+)+, or check a smaller page")
 
 // Regexp is a compiled expression. It is safe for concurrent use.
 type Regexp struct{ engine *regexp2.Regexp }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 const (
@@ -49,7 +51,7 @@ func (s Script) AwaitIn(ctx context.Context, patience time.Duration, state State
 	case err := <-ended:
 		return err
 	case <-late.C:
-		return fmt.Errorf("%s: still running after %v: the next script does not wait for it", s.Args[0], patience)
+		return fmt.Errorf("%s: still running after %s: the next script does not wait for it", s.Args[0], quote.Duration(patience))
 	}
 }
 

@@ -56,7 +56,7 @@ func Find(ctx context.Context, name string) (path string, err error) {
 	}()
 	for pause := time.Millisecond; !begin(name); pause = min(2*pause, time.Second) { // the limit may be reached because many run it at the same time
 		if !wait.Pause(ctx, pause) {
-			return "", fmt.Errorf("%s: %w, and earlier checks still hang", name, ErrNoAnswer)
+			return "", fmt.Errorf("%s: %w, and earlier attempts to access the file are still hanging", name, ErrNoAnswer)
 		}
 	}
 	type found struct {

@@ -35,8 +35,9 @@ func Runnable(name, user string) error {
 	}
 	if user != "" && !permitted(path, user) {
 		return &NotRunnableError{
-			Why:    fmt.Sprintf("the user %s may not execute it", user),
-			Remedy: fmt.Sprintf("let %s read and execute it, and enter the directories above it; or run it as a different user", user),
+			Why: fmt.Sprintf("the user %s is not allowed to execute this file", user),
+			Remedy: fmt.Sprintf("give the user %s permission to read and execute the file and to access its parent directories; "+
+				"or run it as a different user", user),
 		}
 	}
 	return readable(path)
@@ -77,13 +78,13 @@ func readable(path string) error {
 		return err
 	}
 	head = head[:n]
-	const remedy = "add #!/bin/sh, or the right interpreter, as its first line"
+	const remedy = "make #!/bin/sh, or the right interpreter, the first line of the script"
 	line, shebang := bytes.CutPrefix(head, []byte("#!"))
 	if !shebang {
 		if bytes.IndexByte(head, 0) >= 0 {
 			return nil // no text
 		}
-		return &NotRunnableError{Why: "it is a text file that does not begin with #!, so the kernel cannot run it", Remedy: remedy}
+		return &NotRunnableError{Why: "the script does not begin with #!, so the kernel cannot run it", Remedy: remedy}
 	}
 	line, _, _ = bytes.Cut(line, []byte("\n"))
 	reader, _, _ := strings.Cut(strings.Trim(string(line), " \t"), " ")
@@ -93,10 +94,11 @@ func readable(path string) error {
 		return nil
 	case strings.HasSuffix(reader, "\r"):
 		return &NotRunnableError{
-			Why:    "it has Windows line endings, so the kernel cannot run it",
-			Remedy: "convert it: sed -i 's/\\r$//' " + path,
+			Why:    "the script has Windows line endings, so the kernel cannot run it",
+			Remedy: "convert the line endings: sed -i 's/\\r$//' " + path,
 		}
 	default:
-		return &NotRunnableError{Why: fmt.Sprintf("its first line names %q, which cannot be run", reader), Remedy: remedy}
+		why := fmt.Sprintf("the script's first line names the interpreter %q, which cannot be run", reader)
+		return &NotRunnableError{Why: why, Remedy: remedy}
 	}
 }

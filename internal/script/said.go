@@ -7,11 +7,11 @@ import (
 )
 
 // quotation matches what Said adds to an error, also after other errors have wrapped or copied its text.
-var quotation = regexp.MustCompile(", after it said \u201c[^\u201d]*\u201d?")
+var quotation = regexp.MustCompile(", after printing \u201c[^\u201d]*\u201d?")
 
 // Said adds a line of a program's output to its error.
 func Said(err error, line string) error {
-	return fmt.Errorf("%w, after it said \u201c%s\u201d", err, strings.ReplaceAll(line, "\u201d", `"`))
+	return fmt.Errorf("%w, after printing \u201c%s\u201d", err, strings.ReplaceAll(line, "\u201d", `"`))
 }
 
 // WithoutOutput returns the error without what Said has added, and whether there was any. Output may hold a password, so only the

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/internal/wait"
 )
@@ -34,7 +35,7 @@ const grace = time.Second
 // kernel, Run waits another second and returns. A nil error means exit status 0. For another exit status the error
 // wraps an *exec.ExitError.
 func (s Script) Run(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := wait.Limit{Name: "its timeout", Time: limit}.Within(ctx)
+	ctx, cancel := wait.Limit{Name: "the script's timeout", Time: limit}.Within(ctx)
 	defer cancel()
 	cmd, err := s.command(ctx)
 	if err != nil {
@@ -53,7 +54,7 @@ func (s Script) Run(ctx context.Context, limit time.Duration) error {
 		return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	}
 	if err = start(ctx, cmd); err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("%s: timeout: killed after %v", s.Args[0], limit)
+		return fmt.Errorf("%s: timeout: killed after %s", s.Args[0], quote.Duration(limit))
 	}
 	return err
 }
@@ -127,7 +128,7 @@ func await(ctx context.Context, cmd *exec.Cmd) error {
 	case err := <-ended:
 		return err
 	case <-late.C:
-		return errors.New("it cannot be killed")
+		return errors.New("the script's process cannot be killed")
 	}
 }
 

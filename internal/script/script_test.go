@@ -115,7 +115,7 @@ func TestRunAsksFirst(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")
 	err := shell(`trap 'echo done >"$1"; exit 0' TERM; sleep 600 & wait`, "sh", file).Run(t.Context(), short)
-	if err == nil || !strings.HasSuffix(err.Error(), "killed after 2s") {
+	if err == nil || !strings.HasSuffix(err.Error(), "killed after 2.0 s") {
 		t.Errorf("a script over its limit is %v", err)
 	}
 	if text, err := os.ReadFile(file); string(text) != "done\n" {
@@ -204,7 +204,7 @@ func TestAwaitLetsASlowScriptGoOn(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	err = shell(`sleep 1; echo done >"$0"`, pipe).Await(ctx, 10*time.Millisecond)
 	cancel()
-	if err == nil || !strings.Contains(err.Error(), "still running after 10ms") {
+	if err == nil || !strings.Contains(err.Error(), "still running after 10 ms") {
 		t.Errorf("a slow script is %v", err)
 	}
 	if err := r.SetReadDeadline(time.Now().Add(plenty)); err != nil {

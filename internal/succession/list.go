@@ -19,7 +19,7 @@ func (b Book) List() List {
 	}
 	text, err := json.Marshal(b)
 	if err != nil {
-		panic("succession: a book is plain data and can be encoded: " + err.Error())
+		panic("succession: internal error: cannot encode the record of which node last ran a service: " + err.Error())
 	}
 	return List(text)
 }
@@ -31,7 +31,7 @@ func (l List) Book() (Book, error) {
 		return b, nil
 	}
 	if err := json.Unmarshal([]byte(l), &b); err != nil {
-		return nil, fmt.Errorf("the record of who last ran a service: %w", err)
+		return nil, fmt.Errorf("decode the record of which node last ran a service: %w", err)
 	}
 	return b, nil
 }
@@ -47,7 +47,7 @@ func (l List) MarshalJSON() ([]byte, error) {
 // UnmarshalJSON accepts only a List whose Book can be read.
 func (l *List) UnmarshalJSON(text []byte) error {
 	if len(text) > maxList {
-		return fmt.Errorf("the record of who last ran a service has %d bytes; at most %d", len(text), maxList)
+		return fmt.Errorf("the record of which node last ran a service is %d bytes long, but the limit is %d", len(text), maxList)
 	}
 	b, err := List(text).Book()
 	*l = b.List()

@@ -15,7 +15,7 @@ type Limit struct { //nolint:errname // it is an error only once it is over
 }
 
 // Error returns the name and the time.
-func (l Limit) Error() string { return fmt.Sprintf("%s (%v) is over", l.Name, l.Time) }
+func (l Limit) Error() string { return fmt.Sprintf("%s (%v) has expired", l.Name, l.Time) }
 
 // Unwrap returns context.DeadlineExceeded.
 func (Limit) Unwrap() error { return context.DeadlineExceeded }

@@ -13,7 +13,7 @@ func TestLimitIsNamed(t *testing.T) {
 	defer cancel()
 	<-ctx.Done()
 	err := Named(ctx, fmt.Errorf("ask systemd: %w", ctx.Err()))
-	if want := "ask systemd: start_timeout (1ms) is over"; err.Error() != want || !errors.Is(err, context.DeadlineExceeded) {
+	if want := "ask systemd: start_timeout (1ms) has expired"; err.Error() != want || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("%v, want %s, as a deadline", err, want)
 	}
 }

@@ -63,7 +63,7 @@ func orphansOf(opt Options) orphans.Services {
 // endWorker deals with the worker that has the run directory. Without kill it leaves a living daemon alone.
 func endWorker(ctx context.Context, opt Options, worker int, kill bool) error {
 	if kill {
-		opt.Logger.Warn("killing what is left of the daemon", "process", worker)
+		opt.Logger.Warn("killing a leftover process of the solovip daemon", "process", worker)
 		if err := syscall.Kill(worker, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
 			return fmt.Errorf("kill process %d: %w", worker, err)
 		}
@@ -81,7 +81,8 @@ func endWorker(ctx context.Context, opt Options, worker int, kill bool) error {
 		awaitUnlock(ctx, opt.RunDir, worker)
 	}
 	if hasLock(opt.RunDir, worker) {
-		return fmt.Errorf("process %d cannot end, perhaps because a disk hangs: its VIPs and routes cannot be removed yet", worker)
+		return fmt.Errorf("solovip's process %d was killed but has not exited, perhaps because a disk hangs: "+
+			"its VIPs and routes cannot be removed yet", worker)
 	}
 	return nil
 }

@@ -74,7 +74,9 @@ func (d *daemon) firstState(ctx context.Context, succeeds bool) (early []vip.Eve
 			return early // the claims of the previous run are released all the same
 		case <-enough:
 			for ev := range waiting {
-				d.bg.Log.Info("a tracked script or other tracker has no first result yet: only the instances that track it wait for it", "waited", limit, "missing", fmt.Sprintf("%+v", ev))
+				d.bg.Log.Info("a tracked script or other tracker has not returned its first result yet: "+
+					"only the instances that track it keep waiting",
+					"waited", limit, "missing", fmt.Sprintf("%+v", ev))
 			}
 			clear(waiting)
 		case <-linksLate:

@@ -64,17 +64,19 @@ func (d *daemon) apply(next *settings.Settings) {
 func (d *daemon) leave(next *settings.Settings, unfit error) error {
 	switch {
 	case unfit != nil:
-		return fmt.Errorf("the new program would not be able to start: %w", unfit)
+		return fmt.Errorf("the new solovip process would not be able to start: %w", unfit)
 	case d.claims.Reloading():
-		return errors.New("a reload is under way")
+		return errors.New("a reload is in progress: try again when it has finished")
 	case d.notifier.Waiting():
-		return errors.New("notify scripts are queued behind one that is still running, and would be lost: try again when it has ended")
+		return errors.New("a notify script is still running, and the scripts queued after it would be lost: " +
+			"try again when they have finished")
 	}
 	now := boottime.Now()
 	claims := d.node.Snapshot(now).Claims
 	for _, c := range claims {
 		if c.PausedMS > 0 { // a successor would start the services on which somebody is working
-			return fmt.Errorf("the guarded services of %s are paused by an operator: `solovip guard resume %s` ends that", c.Name, shellword.Quote(c.Name))
+			return fmt.Errorf("the guarded services of %s are paused by an operator: run `solovip guard resume %s` first",
+				c.Name, shellword.Quote(c.Name))
 		}
 	}
 	kept, err := d.node.Keep(now)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/daemon/stoptime"
 	"github.com/solovip/solovip/internal/wait"
 )
@@ -30,7 +31,8 @@ func (s *shutdown) goOn(services bool, notify func(state string)) error {
 		notify(stoptime.Extend(stopLimit))
 	}
 	if time.Now().After(s.end) {
-		return fmt.Errorf("the clean shutdown took more than %v: ending while VIPs are still held; the kernel removes them when their lifetimes end", stopLimit)
+		return fmt.Errorf("the clean shutdown took more than %s: exiting while VIPs are still held; "+
+			"the kernel removes them when their address lifetimes expire", quote.Duration(stopLimit))
 	}
 	return nil
 }

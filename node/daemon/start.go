@@ -66,7 +66,7 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 	})
 	switch err = lanes.Wait(d.bg.Work, ended, endWithin); {
 	case errors.Is(err, lanes.ErrHangs):
-		d.bg.Log.Error("this process exits, although a part of its work still hangs", "err", err)
+		d.bg.Log.Error("exiting although some background tasks are still hanging", "err", err)
 		return result
 	case errors.Is(err, context.Canceled):
 		return nil

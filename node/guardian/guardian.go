@@ -198,7 +198,7 @@ func (g *guardian) start(w *worker, pause time.Duration) {
 	done := make(chan error)
 	g.starts <- func() { done <- w.start(g.Program, pause, g.Output, g.into) }
 	if err := <-done; err != nil {
-		g.Logger.Error("a worker cannot be started", "worker", w.Name, "err", err)
+		g.Logger.Error("a worker process of solovip cannot be started", "worker", w.Name, "err", err)
 		if g.stopping {
 			g.code = 1
 			return
@@ -322,7 +322,7 @@ func (g *guardian) ended(w *worker) {
 	case w.Beside:
 		g.endedBeside(w, how)
 	case g.stopping && !w.final && !g.cleaning:
-		g.Logger.Error("a worker died while it stopped: another one is started to clean up", "worker", w.Name, "how", how)
+		g.Logger.Error("a worker process died during shutdown; starting a new one to clean up", "worker", w.Name, "how", how)
 		g.cleaning, g.code = true, max(g.code, 1)
 		g.start(w, 0)
 	case g.stopping:
@@ -348,7 +348,8 @@ func (g *guardian) ended(w *worker) {
 func (g *guardian) endedBeside(w *worker, how string) {
 	switch {
 	case g.stopping && !w.final && !w.rests && g.code != Again:
-		g.Logger.Error("a worker died while it was stopping; its VIPs and services were not cleaned up", "worker", w.Name, "how", how)
+		g.Logger.Error("a worker process died during shutdown; its VIPs and services were not cleaned up",
+			"worker", w.Name, "how", how)
 		g.code = max(g.code, 1)
 	case g.stopping:
 	case w.rests && w.changed:
@@ -406,7 +407,8 @@ func (g *guardian) tick(n int) {
 		if w.missed >= limit+n-1 { // the first tick may have come right after the last message
 			well = well && w.Beside
 			if !w.killed {
-				g.Logger.Error("a worker hangs: killing it", "worker", w.Name, "silent", tickEvery*time.Duration(w.missed))
+				g.Logger.Error("a worker process is not responding: killing it",
+					"worker", w.Name, "silent", tickEvery*time.Duration(w.missed))
 			}
 			w.kill(true)
 		}

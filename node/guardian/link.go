@@ -66,7 +66,7 @@ func Log() *outlet.Outlet {
 func Inherit() (*Link, error) {
 	text, ok := os.LookupEnv(pauseName)
 	if !ok {
-		return nil, errors.New("no supervisor has started this process: run it without --worker")
+		return nil, errors.New("--worker is only for processes that solovip starts itself: run the command without --worker")
 	}
 	_ = os.Unsetenv(pauseName) // cannot fail for a constant name
 	// The guardian executes /proc/self/exe, so the kernel calls this process "exe". Only ps and top show the name.
@@ -77,11 +77,11 @@ func Inherit() (*Link, error) {
 	}
 	unix.CloseOnExec(linkFD)
 	if _, err := unix.GetsockoptInt(linkFD, unix.SOL_SOCKET, unix.SO_TYPE); err != nil {
-		return nil, fmt.Errorf("check the link to the supervisor: %w", err)
+		return nil, fmt.Errorf("check the socket to solovip's supervisor process: %w", err)
 	}
 	// A read that blocks would stop all goroutines on a host with one processor, until Go notices it after up to 20 ms.
 	if err := unix.SetNonblock(linkFD, true); err != nil {
-		return nil, fmt.Errorf("set up the link to the supervisor: %w", err)
+		return nil, fmt.Errorf("set up the socket to solovip's supervisor process: %w", err)
 	}
 	l := &Link{fd: linkFD, file: os.NewFile(linkFD, "link"), gone: make(chan struct{}), Pause: time.Duration(ms) * time.Millisecond}
 	go func() {

@@ -39,7 +39,8 @@ func TestStackOfAWorkerWhileNobodyReadsTheLog(t *testing.T) {
 	if _, err := r.WriteTo(&text); err != nil {
 		t.Fatal(err)
 	}
-	stack, news := strings.Index(text.String(), "panic: on the way out"), strings.Index(text.String(), "a worker died while it stopped")
+	stack := strings.Index(text.String(), "panic: on the way out")
+	news := strings.Index(text.String(), "a worker process died during shutdown; starting a new one")
 	if stack < 0 || news < stack || !strings.Contains(text.String(), "guardian_test.go:") {
 		t.Errorf("the stack is at %d, the news of the end at %d of:\n%s", stack, news, strings.ReplaceAll(text.String(), filler, ""))
 	}

@@ -63,23 +63,29 @@ func DaemonFlags() []cli.Flag {
 		StateDirFlag(),
 		ConfigIDFlag(),
 		&cli.BoolFlag{Name: ConfigTestFlag, Aliases: []string{"t"}, Usage: "check the configuration and exit, as 'solovip config check' does"},
-		&cli.StringFlag{Name: TestLogFlag, Hidden: true, Usage: "stands for --config-test=`FILE`"},
+		&cli.StringFlag{Name: TestLogFlag, Hidden: true, Usage: "same as --config-test=`FILE`"},
 		&cli.BoolFlag{Name: "log-detail", Aliases: []string{"D"}, Usage: "log debug messages, too"},
-		&cli.BoolFlag{Name: "dont-fork", Aliases: []string{"n"}, Usage: "accepted for compatibility with keepalived: it never forks"},
-		&cli.BoolFlag{Name: "log-console", Aliases: []string{"l"}, Usage: "accepted for compatibility with keepalived: it always logs to stderr"},
+		&cli.BoolFlag{Name: "dont-fork", Aliases: []string{"n"}, Usage: "accepted for compatibility with keepalived: " +
+			"solovip always runs in the foreground"},
+		&cli.BoolFlag{Name: "log-console", Aliases: []string{"l"}, Usage: "accepted for compatibility with keepalived: " +
+			"solovip always logs to stderr"},
 		&cli.StringFlag{Name: "log-format", Value: LogText, Usage: "log in `FORMAT`: text or json"},
 	}
 }
 
 // NodeFlags returns all flags of a node.
 func NodeFlags() []cli.Flag {
-	flags := append(DaemonFlags(), &cli.BoolFlag{Name: TakeOverFlag, Usage: "restart the program of the running node, for example after an upgrade, without releasing its VIPs"},
+	flags := append(DaemonFlags(), &cli.BoolFlag{Name: TakeOverFlag, Usage: "restart the running solovip daemon without " +
+		"releasing its VIPs, for example after an upgrade"},
 		&cli.BoolFlag{Name: ReloadFlag, Usage: "make the running node reload its configuration, and report whether it was accepted"},
-		&cli.BoolFlag{Name: CleanUpFlag, Usage: "remove what a dead node left on this host (addresses, guarded services), and start nothing"},
+		&cli.BoolFlag{Name: CleanUpFlag, Usage: "remove the addresses and stop the guarded services that a crashed daemon left " +
+			"on this host, then exit"},
 		&cli.BoolFlag{Name: keepTableFlag, Aliases: []string{"I"}, Usage: "leave the IPVS table as it is when the node stops"},
-		&cli.StringFlag{Name: pidFlag, Aliases: []string{"p"}, Usage: "write the ID of the main process to `FILE` while it runs"},
+		&cli.StringFlag{Name: pidFlag, Aliases: []string{"p"}, Usage: "write the PID of the main process to `FILE`, " +
+			"which is removed at exit"},
 		&cli.StringFlag{Name: SignumFlag, Usage: "print the number of the signal `NAME` as keepalived does (STOP, RELOAD, DATA, STATS, STATS_CLEAR or JSON), and exit"},
-		&cli.StringFlag{Name: WorkerFlag, Hidden: true, Usage: "used by the supervisor: run as its worker `NAME`"})
+		&cli.StringFlag{Name: WorkerFlag, Hidden: true, Usage: "for internal use: run as the worker process `NAME` of solovip's " +
+			"supervisor"})
 	flags = append(flags, keepalivedFlags()...)
 	rememberNames(flags)
 	return flags
@@ -87,12 +93,13 @@ func NodeFlags() []cli.Flag {
 
 // RunDirFlag returns the flag --run-dir.
 func RunDirFlag() cli.Flag {
-	return &cli.StringFlag{Name: "run-dir", Value: DefaultRunDir, Usage: "`DIR` of the control socket: one for each daemon on a host"}
+	return &cli.StringFlag{Name: "run-dir", Value: DefaultRunDir, Usage: "keep the control socket in `DIR`; " +
+		"each daemon on a host needs its own directory"}
 }
 
 // StateDirFlag returns the flag --state-dir.
 func StateDirFlag() cli.Flag {
-	return &cli.StringFlag{Name: "state-dir", Value: DefaultStateDir, Usage: "`DIR` of the state that has to survive a reboot"}
+	return &cli.StringFlag{Name: "state-dir", Value: DefaultStateDir, Usage: "keep the state that has to survive a reboot in `DIR`"}
 }
 
 // ConfigIDFlag returns the flag --config-id.
@@ -105,8 +112,10 @@ func ConfigIDFlag() cli.Flag {
 func keepalivedFlags() []cli.Flag {
 	flags := []cli.Flag{
 		&cli.BoolFlag{Name: onlyVRRPFlag, Aliases: []string{"P"}, Usage: "ignore the virtual servers"},
-		&cli.StringFlag{Name: "vrrp_pid", Aliases: []string{"r"}, Usage: "write the ID of the process for VRRP to `FILE` while it runs"},
-		&cli.StringFlag{Name: "checkers_pid", Aliases: []string{"c"}, Usage: "write the ID of the process for virtual servers to `FILE` while it runs"},
+		&cli.StringFlag{Name: "vrrp_pid", Aliases: []string{"r"}, Usage: "write the PID of the VRRP process to `FILE`, " +
+			"which is removed at exit"},
+		&cli.StringFlag{Name: "checkers_pid", Aliases: []string{"c"}, Usage: "write the PID of the process for virtual servers " +
+			"to `FILE`, which is removed at exit"},
 		&cli.StringFlag{Name: "bfd_pid", Aliases: []string{"b"}, Hidden: true},
 		&cli.BoolFlag{Name: snmpFlag, Aliases: []string{"x"}, Hidden: true},
 		&cli.BoolFlag{Name: "no-syslog", Aliases: []string{"G"}, Hidden: true},
@@ -123,8 +132,9 @@ func keepalivedFlags() []cli.Flag {
 	for _, f := range []struct{ name, letter, instead string }{
 		{"check", "C", "remove the vrrp_instance blocks from the configuration"},
 		{"no_bfd", "B", "remove the bfd_instance blocks from the configuration"},
-		{"dont-release-vrrp", "V", "another node would hold the addresses as well; 'solovip node --take-over' restarts the program and keeps them"},
-		{"all-config", "e", "write includem in place of include in the configuration"},
+		{"dont-release-vrrp", "V", "two nodes would end up with the same VIPs; to restart solovip without releasing the VIPs, " +
+			"run 'solovip node --take-over'"},
+		{"all-config", "e", "use the keyword includem instead of include in the configuration"},
 		{"version", "v", "run 'solovip version'"},
 		{"genhash", "T", "run 'solovip genhash'"},
 	} {
@@ -136,8 +146,8 @@ func keepalivedFlags() []cli.Flag {
 		}})
 	}
 	for _, f := range []struct{ name, letter, instead string }{
-		{"namespace", "s", "write net_namespace %s at the top of the configuration"},
-		{"umask", "u", "write umask %s in global_defs"},
+		{"namespace", "s", "add net_namespace %s at the top of the configuration"},
+		{"umask", "u", "set umask %s in global_defs"},
 	} {
 		flags = append(flags, &cli.StringFlag{Name: f.name, Aliases: []string{f.letter}, Hidden: true, Action: func(_ *cli.Context, value string) error {
 			return notHere(f.name, fmt.Sprintf(f.instead, value))
@@ -148,7 +158,7 @@ func keepalivedFlags() []cli.Flag {
 
 // notHere returns the error for a flag of keepalived that would need an effect and has none.
 func notHere(name, instead string) error {
-	return cli.Exit(fmt.Sprintf("--%s of keepalived is not supported: %s", name, instead), ExitUsage)
+	return cli.Exit(fmt.Sprintf("keepalived's option --%s is not supported: %s", name, instead), ExitUsage)
 }
 
 // Options is what a daemon's command line says.
@@ -166,7 +176,7 @@ type Options struct {
 func ReadOptions(c *cli.Context) (Options, error) {
 	format := c.String("log-format")
 	if format != LogText && format != LogJSON {
-		return Options{}, cli.Exit(fmt.Sprintf("there is no log format %q: write text or json", format), ExitUsage)
+		return Options{}, cli.Exit(fmt.Sprintf("there is no log format %q: use text or json", format), ExitUsage)
 	}
 	return Options{
 		File: c.String("use-file"), RunDir: c.String("run-dir"), StateDir: c.String("state-dir"), ConfigID: c.String("config-id"),

@@ -41,7 +41,8 @@ func runGuardian(c *cli.Context, opt Options) error {
 	}
 	defer removePID()
 	if c.Bool(snmpFlag) {
-		opt.Logger.Warn("there is no SNMP agent: use a metrics exporter, `solovip status --json` or a notify script")
+		opt.Logger.Warn("solovip has no SNMP agent, so --snmp is ignored: use a metrics exporter, " +
+			"`solovip status --json` or a notify script")
 	}
 	workers := []guardian.Worker{holdingWorker(c, opt)}
 	if !c.Bool(onlyVRRPFlag) {
@@ -52,7 +53,8 @@ func runGuardian(c *cli.Context, opt Options) error {
 	keepCode(opt.Logger)
 	watchdog, err := sd.SdWatchdogEnabled(false)
 	if err != nil {
-		opt.Logger.Warn("the settings of the service manager's watchdog cannot be read: it gets no keepalive", "err", err)
+		opt.Logger.Warn("systemd's watchdog settings cannot be read, so solovip will not send watchdog keepalives to systemd",
+			"err", err)
 	}
 	systemd := stoptime.New(notifySystemd(opt.Logger), opt.Logger)
 	systemd.Restore(c.Context)
@@ -73,7 +75,8 @@ func runGuardian(c *cli.Context, opt Options) error {
 		case guardian.Again:
 			Flush(c.App.ErrWriter)
 			// execSelf returns only after an error. Then the present program continues.
-			opt.Logger.Error("the program's file cannot be executed; continuing with the running version", "err", execSelf())
+			opt.Logger.Error("the installed solovip binary cannot be executed; continuing with the running version",
+				"err", execSelf())
 		default:
 			signal.Stop(signals)
 			if code == ExitUsage && ServiceRests(opt.RunDir, opt.File) {
@@ -92,7 +95,8 @@ func holdingWorker(c *cli.Context, opt Options) guardian.Worker {
 	var known orphans.Watcher
 	go func() {
 		if err := known.Watch(c.Context, opt.RunDir); err != nil {
-			opt.Logger.Warn("the supervisor cannot watch the run directory: a kill will have to read it first", "err", err)
+			opt.Logger.Warn("solovip's supervisor process cannot watch the run directory for changes, "+
+				"so killing the guarded services after a crash may take longer", "err", err)
 		}
 	}()
 	w := worker(c, opt, vrrpWorker)

@@ -33,7 +33,9 @@ func NewLogger(w io.Writer, format string, debug bool, journalStream string) *sl
 		log = slog.New(slog.NewJSONHandler(w, opt))
 	}
 	if o, ok := w.(*outlet.Outlet); ok {
-		o.Told(func(lost int) { log.Warn("lines of the log were dropped, because nobody read it", "lines", lost) })
+		o.Told(func(lost int) {
+			log.Warn("log lines were dropped, because the program that receives the log was not reading them", "lines", lost)
+		})
 	}
 	return log
 }

@@ -37,7 +37,7 @@ func Work(c *cli.Context, log *slog.Logger, dump func(os.Signal), run func(conte
 	for _, flag := range workerPIDs[c.String(WorkerFlag)] {
 		remove, err := writePID(c.String(flag))
 		if err != nil {
-			log.Error("the file for the process ID cannot be written", "flag", flag, "err", err) // the addresses matter more
+			log.Error("the PID file cannot be written", "flag", flag, "err", err) // the addresses matter more
 			continue
 		}
 		defer remove()
@@ -61,7 +61,7 @@ const startOver = 10 * time.Second
 func keepCode(log *slog.Logger) {
 	time.AfterFunc(startOver, func() {
 		if err := own.KeepCode(); err != nil {
-			log.Debug("the code is not locked in memory: this process may have to wait for the disk", "err", err)
+			log.Debug("solovip's program code cannot be locked in memory, so a slow disk may stall this process", "err", err)
 		}
 	})
 }

@@ -26,7 +26,8 @@ func (s *Settings) checksOfOtherNodes() (found []*Error) {
 	for _, m := range s.Node.Members.List {
 		at, asked := s.Config.HealthHosts[m.Address]
 		if asked && m.Name != s.Node.Name {
-			const format = "the health URL has the address of %s, so %s would not test its own service: write 127.0.0.1 or %v"
+			const format = "the health URL has the address of %s, so %s would not test its own service: " +
+				"use 127.0.0.1 or %v in the URL"
 			found = append(found, &Error{at, fmt.Errorf(format, m.Name, s.Node.Name, s.Self.Addr)})
 		}
 	}

@@ -213,7 +213,8 @@ func (s *Settings) cluster(host []netip.Addr) error {
 	c := s.Config.Cluster
 	self, _, ok := c.Host(host)
 	if !ok {
-		return &Error{c.Pos, fmt.Errorf("no node of cluster %s has an address of this host (%s): add this host to the cluster block, or give it the address",
+		return &Error{c.Pos, fmt.Errorf("no node of cluster %s has an address of this host (%s): "+
+			"add this host to the cluster block, or assign one of the nodes' addresses to this host",
 			c.Name, AddressList(host))}
 	}
 	if err := NotWitness(s.Config, host); err != nil {

@@ -33,13 +33,17 @@ func (f keyFile) load() (credentials.Value, error) {
 		err = bare.Err
 	}
 	if err != nil {
-		return credentials.Value{}, bucket.Trouble{Why: fmt.Sprintf("credentials_file %s cannot be read (%v)", f, err), Next: "put the store's keys into " + string(f)}
+		return credentials.Value{}, bucket.Trouble{
+			Why:  fmt.Sprintf("credentials_file %s cannot be read (%v)", f, err),
+			Next: "put the store's access key ID and secret access key into " + string(f),
+		}
 	}
 	keys := parseKeys(string(text))
 	if keys.AccessKeyID == "" || keys.SecretAccessKey == "" {
 		return credentials.Value{}, bucket.Trouble{
-			Why:  fmt.Sprintf("credentials_file %s does not have both keys", f),
-			Next: "write the lines aws_access_key_id = ID and aws_secret_access_key = KEY into it, as UTF-8; of several profiles, [default] counts",
+			Why: fmt.Sprintf("credentials_file %s is missing the access key ID or the secret access key", f),
+			Next: "add the lines aws_access_key_id = ID and aws_secret_access_key = KEY to the file, " +
+				"in UTF-8 (if the file has several profiles, solovip uses [default])",
 		}
 	}
 	return keys, nil

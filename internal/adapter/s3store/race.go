@@ -50,7 +50,7 @@ func (s *Store) Race(ctx context.Context, tester string) error {
 	return err
 }
 
-var errRefusesAll = bucket.Trouble{Why: "the store refuses a write whose condition holds", Next: anotherStore}
+var errRefusesAll = bucket.Trouble{Why: "the store rejects a conditional write even though its condition is met", Next: anotherStore}
 
 func (r race) run(ctx context.Context) error {
 	if err := r.empty(ctx); err != nil {
@@ -58,20 +58,20 @@ func (r race) run(ctx context.Context) error {
 	}
 	first, err := r.round(ctx, "")
 	if err == nil {
-		err = r.refused(ctx, "", "creates an object that exists")
+		err = r.refused(ctx, "", "it overwrote an existing object despite If-None-Match")
 	}
 	var last string
 	if err == nil {
 		last, err = r.round(ctx, first)
 	}
 	if err == nil {
-		err = r.refused(ctx, first, "replaces a version that it no longer has")
+		err = r.refused(ctx, first, "it accepted a write whose If-Match named an outdated version")
 	}
 	if err == nil {
 		err = r.empty(ctx)
 	}
 	if err == nil {
-		err = r.refused(ctx, last, "replaces a version of a deleted object")
+		err = r.refused(ctx, last, "it accepted a write whose If-Match named a deleted object")
 	}
 	if err != nil {
 		_ = r.remove(ctx, r.name) // the next race does it, too
@@ -127,7 +127,8 @@ func (r race) round(ctx context.Context, version string) (won string, err error)
 			won = versions[winners[0]]
 			return r.shows(ctx, won, texts[winners[0]])
 		}
-		return lie("ignores the condition of a write, so that %d of %d writers won the same version", len(winners), racers)
+		return lie("ignores the condition of a write: %d of %d simultaneous conditional writes succeeded, but only one should",
+			len(winners), racers)
 	})
 	return won, err
 }
@@ -136,7 +137,7 @@ func (r race) round(ctx context.Context, version string) (won string, err error)
 func (r race) shows(ctx context.Context, version string, text []byte) error {
 	is, now, err := r.read(ctx, r.name)
 	if err == nil && (now != version || !bytes.Equal(is, text)) {
-		return lie("does not return the version that it has just confirmed")
+		return lie("confirmed a write, but the next read did not return what was written")
 	}
 	return err
 }
@@ -146,7 +147,7 @@ func (r race) refused(ctx context.Context, version, does string) error {
 	return patiently(ctx, func() error {
 		switch _, err := r.swap(ctx, r.name, condition{version, r.unquoted}, []byte(rand.Text())); {
 		case err == nil:
-			return lie("ignores the condition of a write, and %s", does)
+			return lie("ignores the condition of a write: %s", does)
 		case errors.Is(err, errConflict):
 			return nil
 		default:

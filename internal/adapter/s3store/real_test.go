@@ -147,5 +147,5 @@ func TestRealGarageIgnoresConditions(t *testing.T) {
 			t.Fatalf("garage %s: %v: %s", line, err, out)
 		}
 	}
-	lies(t, created(t, at), "4 of 4 writers won")
+	lies(t, created(t, at), "4 of 4 simultaneous conditional writes succeeded")
 }

@@ -49,13 +49,13 @@ type Store struct {
 func Open(b *config.Bucket, dialer *net.Dialer) (*Store, error) {
 	u, err := url.Parse(b.URL)
 	if err != nil {
-		return nil, fmt.Errorf("the url of the bucket: %w", err)
+		return nil, fmt.Errorf("the url in the bucket block is invalid: %w", err)
 	}
 	trust := &tls.Config{MinVersion: tls.VersionTLS12}
 	if b.CAFile != "" {
 		text, err := os.ReadFile(b.CAFile)
 		if err != nil {
-			return nil, fmt.Errorf("ca_file of the bucket: %w", err)
+			return nil, fmt.Errorf("cannot read the ca_file of the bucket block: %w", err)
 		}
 		if trust.RootCAs = x509.NewCertPool(); !trust.RootCAs.AppendCertsFromPEM(text) {
 			return nil, fmt.Errorf("ca_file %s has no certificate in PEM format", b.CAFile)
@@ -73,7 +73,7 @@ func Open(b *config.Bucket, dialer *net.Dialer) (*Store, error) {
 		Region: cmp.Or(b.Region, s3utils.GetRegionFromURL(*u), "us-east-1"), // without one the client would ask for it
 	})
 	if err != nil {
-		return nil, fmt.Errorf("the url of the bucket: %w", err)
+		return nil, fmt.Errorf("the url in the bucket block is invalid: %w", err)
 	}
 	// Otherwise the client goes to another host of Amazon's than the URL has, which private endpoints and firewalls do not know.
 	s.core.SetS3EnableDualstack(strings.Contains(u.Host, ".dualstack."))
@@ -145,7 +145,7 @@ func (s *Store) read(ctx context.Context, name string) (text []byte, version str
 }
 
 // errConflict says that the condition of a swap did not hold.
-var errConflict = errors.New("the object has another version")
+var errConflict = errors.New("the conditional write failed, because the object in the bucket has changed")
 
 // condition is the version that a write replaces; empty: it creates the object.
 type condition struct {

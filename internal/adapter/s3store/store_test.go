@@ -92,8 +92,9 @@ func TestReadAndSwap(t *testing.T) {
 }
 
 func TestRace(t *testing.T) {
+	const allWon = "4 of 4 simultaneous conditional writes succeeded"
 	for lie, want := range map[tinystore.Lie]string{
-		tinystore.Honest: "", tinystore.IgnoresAll: "4 of 4 writers won", tinystore.Overwrites: "4 of 4 writers won", tinystore.SwapsDeleted: "a deleted object",
+		tinystore.Honest: "", tinystore.IgnoresAll: allWon, tinystore.Overwrites: allWon, tinystore.SwapsDeleted: "a deleted object",
 	} {
 		err := open(t, config.Bucket{URL: tiny(t, tinystore.Conduct{Lie: lie})}).Race(t.Context(), "n1")
 		if _, lies := errors.AsType[s3store.Lie](err); want == "" && err != nil || want != "" && (!lies || !strings.Contains(err.Error(), want)) {
@@ -106,10 +107,10 @@ func TestRace(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	for want, url := range map[string]string{
 		"does not accept the keys": tiny(t, tinystore.Conduct{Status: http.StatusForbidden, Code: "InvalidAccessKeyId"}),
-		"the keys have ended":      tiny(t, tinystore.Conduct{Status: http.StatusBadRequest, Code: "ExpiredToken"}),
+		"access keys has expired":  tiny(t, tinystore.Conduct{Status: http.StatusBadRequest, Code: "ExpiredToken"}),
 		"denies access":            tiny(t, tinystore.Conduct{Status: http.StatusForbidden, Code: "AccessDenied"}),
 		"no such bucket":           tiny(t, tinystore.Conduct{Status: http.StatusNotFound, Code: "NoSuchBucket"}),
-		"throttles":                tiny(t, tinystore.Conduct{Status: http.StatusServiceUnavailable, Code: "SlowDown"}),
+		"is throttling":            tiny(t, tinystore.Conduct{Status: http.StatusServiceUnavailable, Code: "SlowDown"}),
 		"status 502":               tiny(t, tinystore.Conduct{Status: http.StatusBadGateway, Code: keyID}),
 		"status 404":               served(t, http.NotFoundHandler()),
 		"does not answer in time":  tiny(t, tinystore.Conduct{Away: 4 * bucket.Timeout}),

@@ -17,14 +17,18 @@ import (
 
 // The remedies that several errors share.
 const (
-	seeToWay     = "see to the store, and to the way there; then test both with `solovip witness setup`"
-	newKeys      = "put valid keys into the file with the credentials, which after a join is /etc/solovip/bucket.credentials"
-	anotherStore = "use a store that keeps the conditions If-Match and If-None-Match of a write: see docs/reference/bucket.md"
+	seeToWay = "check the store and the network path to it; then test both with `solovip witness setup`"
+	newKeys  = "put valid access keys into the credentials_file (/etc/solovip/bucket.credentials, " +
+		"if `solovip join` set up this node)"
+	anotherStore = "use a store that supports conditional writes with If-Match and If-None-Match: see docs/reference/bucket.md"
 )
 
 var (
-	errNoVersion = bucket.Trouble{Why: "the store's answer has no ETag", Next: anotherStore}
-	errThrottled = bucket.Trouble{Why: "the store throttles its requests", Next: "raise its limit: a pair needs one write and three reads a second"}
+	errNoVersion = bucket.Trouble{Why: "the store's response has no ETag header, which conditional writes need", Next: anotherStore}
+	errThrottled = bucket.Trouble{
+		Why:  "the store is throttling requests",
+		Next: "raise the store's rate limit: a pair of nodes needs one write and three reads per second",
+	}
 )
 
 // plainCode matches the error codes of S3. The rest of an answer is never shown: some stores repeat the keys in it.
@@ -44,15 +48,22 @@ func explain(err error) bucket.Trouble {
 	network, is := errors.AsType[net.Error](err)
 	switch {
 	case unresolved:
-		return bucket.Trouble{Why: "DNS does not give the address of " + dns.Name, Next: "getent hosts " + dns.Name + "; the name server must not depend on a virtual address"}
+		return bucket.Trouble{
+			Why:  "DNS cannot resolve " + dns.Name,
+			Next: "getent hosts " + dns.Name + "; make sure that the name server does not depend on a VIP",
+		}
 	case untrusted:
-		return bucket.Trouble{Why: "the store's certificate is not trusted", Next: fmt.Sprintf("check the certificate of %s and this host's clock, or name its CA by ca_file", subject(trust))}
+		return bucket.Trouble{
+			Why: "the store's certificate is not trusted",
+			Next: fmt.Sprintf("check the certificate of %s and this host's clock, "+
+				"or set ca_file to the CA that signed the certificate", subject(trust)),
+		}
 	case errors.Is(err, context.DeadlineExceeded), is && network.Timeout():
 		return bucket.Trouble{Why: "the store does not answer in time", Next: seeToWay}
 	case failed:
-		return bucket.Trouble{Why: "the store cannot be reached; " + errno.Error(), Next: seeToWay}
+		return bucket.Trouble{Why: "the store cannot be reached: " + errno.Error(), Next: seeToWay}
 	}
-	return bucket.Trouble{Why: "the store's answer is cut off, or is not of the S3 protocol", Next: seeToWay}
+	return bucket.Trouble{Why: "the store's response is truncated, or is not a valid S3 response", Next: seeToWay}
 }
 
 func subject(e *tls.CertificateVerificationError) string {
@@ -72,23 +83,32 @@ func refusal(answer minio.ErrorResponse) bucket.Trouble {
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch":
 		return bucket.Trouble{Why: "the store does not accept the keys", Next: newKeys}
 	case "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired":
-		return bucket.Trouble{Why: "the keys have ended", Next: newKeys}
+		return bucket.Trouble{Why: "the session token of the access keys has expired or is invalid", Next: newKeys}
 	case "AccessDenied":
-		return bucket.Trouble{Why: "the store denies access", Next: "use keys that may list the bucket, and read, write and delete below the url"}
+		return bucket.Trouble{
+			Why:  "the store denies access",
+			Next: "use access keys that are allowed to list the bucket, and to read, write and delete objects under the url",
+		}
 	case "RequestTimeTooSkewed":
-		return bucket.Trouble{Why: "this host's clock is too far from the store's for a signature", Next: "timedatectl; set the clock"}
+		return bucket.Trouble{
+			Why:  "the store rejects signed requests, because this host's clock differs too much from the store's",
+			Next: "check this host's clock with timedatectl, and correct it",
+		}
 	case minio.NoSuchBucket:
-		return bucket.Trouble{Why: "the store has no such bucket", Next: "create it, or correct the url"}
+		return bucket.Trouble{Why: "the store has no such bucket", Next: "create the bucket, or correct the url"}
 	case "AuthorizationHeaderMalformed", "AuthorizationQueryParametersError", "InvalidRegion", "PermanentRedirect":
-		return bucket.Trouble{Why: "the bucket is in another region", Next: "name its region, and use that region's host in the url"}
+		return bucket.Trouble{
+			Why:  "the bucket is in a different region",
+			Next: "set region in the bucket block, and use that region's host name in the url",
+		}
 	case "SlowDown", "SlowDownRead", "SlowDownWrite", "TooManyRequests":
 		return errThrottled
 	}
-	switch why := fmt.Sprintf("the store answers with status %d", answer.StatusCode); {
+	switch why := fmt.Sprintf("the store answers with HTTP status %d", answer.StatusCode); {
 	case answer.StatusCode == http.StatusTooManyRequests:
 		return errThrottled
 	case answer.StatusCode == http.StatusNotImplemented:
-		return bucket.Trouble{Why: "the store has no conditional writes", Next: anotherStore}
+		return bucket.Trouble{Why: "the store does not support conditional writes", Next: anotherStore}
 	case plainCode.MatchString(answer.Code) && fromStore(answer):
 		return bucket.Trouble{Why: why + ", " + answer.Code, Next: seeToWay}
 	default:

@@ -82,7 +82,7 @@ func (so *Sockets) watchNetworks() {
 		next := lookEvery
 		if all, err := hostAddresses(); err != nil {
 			next = lookPause
-			so.bg.Log.Debug("looking for the networks of the mesh", "err", err)
+			so.bg.Log.Debug("cannot list this host's addresses to find the networks that the mesh can use; retrying", "err", err)
 		} else {
 			all = slices.DeleteFunc(all, func(a hostAddress) bool { return so.host.Placer.Virtual(a.Interface)(a.Own.Addr()) }) // those of former settings, too
 			so.Mesh.UseNetworks(so.networks.plan.Load().choose(all))

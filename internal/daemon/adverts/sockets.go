@@ -189,12 +189,13 @@ func isAdvert(ev node.Event, p vrrp.Packet, source netip.Addr) bool {
 func (so *Sockets) Send(a node.SendAdvert) {
 	s := so.open[a.Instance]
 	if s == nil { // this cannot happen, but with a silent holder others would take its addresses, too
-		so.bg.Log.Error("an instance had no socket for its adverts because of an error in solovip: the socket is opened now", "instance", a.Instance)
+		so.bg.Log.Error("an instance had no socket for its adverts because of a bug in solovip; opening the socket now",
+			"instance", a.Instance)
 		so.openAdverts(a.Instance)
 		s = so.open[a.Instance]
 	}
 	if err := s.Send(a.Packet); err != nil {
-		so.bg.Log.Debug("sending an advert", "instance", a.Instance, "err", err)
+		so.bg.Log.Debug("sending an advert failed", "instance", a.Instance, "err", err)
 		if err = s.Unsent(); err != nil {
 			so.bg.Limited.Warn("adverts cannot be sent: other nodes believe that this one has failed", "instance", a.Instance, "err", err)
 		}

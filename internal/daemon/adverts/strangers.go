@@ -42,7 +42,8 @@ func (so *Sockets) logStrangers() {
 				}
 				if r := (router{iface.Name, vrid, six}); ifaces[r.iface] && !ours[r] && !told[r] {
 					told[r] = true
-					so.bg.Log.Info("adverts of a virtual router that is not configured here", "interface", r.iface, "vrid", vrid, "from", source)
+					so.bg.Log.Info("received adverts of a virtual router that is not configured on this node",
+						"interface", r.iface, "vrid", vrid, "from", source)
 				}
 			})
 			if err != nil {

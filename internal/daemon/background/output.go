@@ -26,7 +26,8 @@ func (g *Group) redact(ev node.Event) node.Event {
 func (g *Group) keepOutputInLog(err error) error {
 	hadOutput, bare := script.WithoutOutput(err)
 	if hadOutput {
-		g.Limited.Warn("a command has failed, and only this log has its output", "why", err.Error())
+		g.Limited.Warn("a command has failed; its output is shown only in this log, because it might contain a password",
+			"why", err.Error())
 	}
 	return bare
 }

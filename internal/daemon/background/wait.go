@@ -12,7 +12,7 @@ import (
 const DiskAnswers = 1500 * time.Millisecond
 
 // ErrNoAnswer is returned when a disk does not answer in time.
-var ErrNoAnswer = errors.New("the disk does not answer")
+var ErrNoAnswer = errors.New("the disk is not responding")
 
 // Within calls do, which uses a disk, and returns ErrNoAnswer if that takes longer than limit.
 func Within[T any](limit time.Duration, do func() (T, error)) (T, error) {

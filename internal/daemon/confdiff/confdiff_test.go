@@ -62,12 +62,12 @@ func TestDifferences(t *testing.T) {
 	here := Outline{"a": {}, "c": {AdvertMS: 500, VIPs: []netip.Addr{netip.MustParseAddr("10.0.0.10")}}}
 	there := Outline{"b": {}, "c": {AdvertMS: 1000, Auth: "PASS", VIPs: []netip.Addr{netip.MustParseAddr("10.0.0.100")}}}
 	want := []string{
-		"n2 lacks the instance a",
-		"n2 has the instance b, which this file lacks",
-		"c on n2 lacks 10.0.0.10",
-		"c on n2 has 10.0.0.100, which this file lacks",
-		"c on n2 has advert_int 1, and this file 0.5",
-		"c on n2 has authentication PASS, and this file none",
+		"n2 is missing the instance a",
+		"n2 has the instance b, which is missing in this file",
+		"c on n2 is missing the VIP 10.0.0.10",
+		"c on n2 has the VIP 10.0.0.100, which is missing in this file",
+		"c on n2 has advert_int 1, but this file has 0.5",
+		"c on n2 has authentication PASS, but this file has none",
 	}
 	if got := here.Differences("n2", there); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -103,9 +103,9 @@ func (o Outline) Differences(peer string, theirs Outline) (lines []string) {
 		there, isThere := theirs[name]
 		switch {
 		case !isThere:
-			lines = append(lines, fmt.Sprintf("%s lacks the instance %s", peer, name))
+			lines = append(lines, fmt.Sprintf("%s is missing the instance %s", peer, name))
 		case !isHere:
-			lines = append(lines, fmt.Sprintf("%s has the instance %s, which this file lacks", peer, name))
+			lines = append(lines, fmt.Sprintf("%s has the instance %s, which is missing in this file", peer, name))
 		default:
 			for _, difference := range here.differences(there) {
 				lines = append(lines, fmt.Sprintf("%s on %s %s", name, peer, difference))
@@ -118,17 +118,17 @@ func (o Outline) Differences(peer string, theirs Outline) (lines []string) {
 func (in Instance) differences(theirs Instance) (lines []string) {
 	for _, a := range in.VIPs {
 		if !slices.Contains(theirs.VIPs, a) {
-			lines = append(lines, fmt.Sprintf("lacks %v", a))
+			lines = append(lines, fmt.Sprintf("is missing the VIP %v", a))
 		}
 	}
 	for _, a := range theirs.VIPs {
 		if !slices.Contains(in.VIPs, a) {
-			lines = append(lines, fmt.Sprintf("has %v, which this file lacks", a))
+			lines = append(lines, fmt.Sprintf("has the VIP %v, which is missing in this file", a))
 		}
 	}
 	compare := func(what, here, there string) {
 		if here != there {
-			lines = append(lines, fmt.Sprintf("has %s %s, and this file %s", what, cmp.Or(there, "none"), cmp.Or(here, "none")))
+			lines = append(lines, fmt.Sprintf("has %s %s, but this file has %s", what, cmp.Or(there, "none"), cmp.Or(here, "none")))
 		}
 	}
 	compare("the resource group", in.Claim, theirs.Claim)
@@ -147,10 +147,10 @@ func (in Instance) missingServices(theirs Instance) (lines []string) {
 		theirs.ServicesInOrder = theirs.Services
 	}
 	for _, name := range diagnose.MissingServices(in.ServicesInOrder, theirs.Services) {
-		lines = append(lines, "lacks the guarded service "+name)
+		lines = append(lines, "is missing the guarded service "+name)
 	}
 	for _, name := range diagnose.MissingServices(theirs.ServicesInOrder, in.Services) {
-		lines = append(lines, "has the guarded service "+name+", which this file lacks")
+		lines = append(lines, "has the guarded service "+name+", which is missing in this file")
 	}
 	return lines
 }

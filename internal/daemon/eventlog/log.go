@@ -166,7 +166,8 @@ func (l *Log) load() error {
 	defer l.writing.Unlock()
 	found, err := readFiles(l.stateDir)
 	if err != nil {
-		l.logger.Warn("the cluster's history cannot be read: other members cannot fetch its older part from here", "err", err)
+		l.logger.Warn("the cluster's event history cannot be read, so other members cannot fetch older events from this host",
+			"err", err)
 		return err
 	}
 	l.mu.Lock()
@@ -198,7 +199,7 @@ func (l *Log) Flush() bool {
 		err = l.file.Close()
 	}
 	if err != nil {
-		l.logger.Warn("the cluster's history cannot be written: events wait in memory", "err", err)
+		l.logger.Warn("the cluster's event history cannot be written: new events are kept in memory for now", "err", err)
 	}
 	return err == nil
 }

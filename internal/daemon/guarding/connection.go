@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // callLimit is how long systemd may take to answer a call. It answers nothing while it reads its units anew.
 const callLimit = 10 * time.Second
 
-var errNoAnswer = fmt.Errorf("there is no answer within %v", callLimit)
+var errNoAnswer = fmt.Errorf("the request to systemd timed out after %s", quote.Duration(callLimit))
 
 // systemd is a connection on which no call waits for longer than callLimit.
 type systemd struct {

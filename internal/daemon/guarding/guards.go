@@ -79,7 +79,7 @@ func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
 		return func(cfg guard.Config) (*guard.Guard, error) {
 			cfg.RunDir, cfg.Logger, cfg.Units, cfg.Always = gs.runDir, gs.bg.Log, SystemdUnits, always
 			cfg.Exited = func(err error) {
-				err = fmt.Errorf("guard %s has ended (%w)", cfg.Name, cmp.Or(err, errEnded))
+				err = fmt.Errorf("the service of guard %s has exited (%w)", cfg.Name, cmp.Or(err, errEnded))
 				ended := node.GuardsDone{Claim: claim, Always: always, On: true, Err: err, Before: cfg.Stateful.Early}
 				// Not in the guard's own goroutine: it must not wait for the loop.
 				go gs.bg.PostResult(g.generation, ended)
@@ -110,7 +110,8 @@ func (gs *Guards) Reload() {
 		g.always.Tune(set.Always)
 		gs.watchStrays(name, g)
 		if err := gs.record(name, set.GuardNames()); err != nil {
-			gs.bg.Log.Warn("a new guarded service cannot be recorded in the run directory: a live upgrade would release the VIP", "claim", name, "err", err)
+			gs.bg.Log.Warn("a new guarded service cannot be recorded in the run directory, "+
+				"so this node would have to release the VIP during a live upgrade", "claim", name, "err", err)
 		}
 	}
 }
@@ -241,7 +242,8 @@ func (gs *Guards) disconnect(claim string, all []holding.Address) {
 		addrs = append(addrs, a.Prefix.Addr())
 	}
 	if n, err := vip.Disconnect(addrs); n > 0 || err != nil {
-		gs.bg.Log.Debug("ended the connections with addresses that have left this host", "claim", claim, "connections", n, "err", err)
+		gs.bg.Log.Debug("closed the connections to VIPs that are no longer on this host",
+			"claim", claim, "connections", n, "err", err)
 	}
 }
 

@@ -25,7 +25,8 @@ func (gs *Guards) Rejoin(a node.Rejoin) {
 	}
 	gs.bg.Lanes.Run(guardLane(a.Claim, true), func(context.Context) {
 		defer cancel()
-		err := errors.Join(errors.New("the guard is not set up"), g.broken())
+		err := errors.Join(errors.New("the rejoin command cannot be run, "+
+			"because its guard has not been set up on this node"), g.broken())
 		for _, set := range []*guard.Set{g.always, g.only} { // the service rather than its role
 			if one := set.Named(a.Guard); one != nil {
 				err = one.Rejoin(ctx, env)

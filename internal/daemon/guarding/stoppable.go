@@ -15,7 +15,8 @@ import (
 // Stoppable returns an error if a handover of the claim could not finish, because systemd hangs. The node learns that only at the next check.
 // Without a name it looks at all claims whose services run here. Any goroutine may call it.
 func (gs *Guards) Stoppable(ctx context.Context, claim string) error {
-	ctx, cancel := wait.Limit{Name: "the time to ask systemd", Time: 1500 * time.Millisecond}.Within(ctx) // the operator's command has 2 s
+	// The operator's command has 2 s.
+	ctx, cancel := wait.Limit{Name: "the time limit for querying systemd", Time: 1500 * time.Millisecond}.Within(ctx)
 	defer cancel()
 	gs.changes.Lock()
 	all := maps.Clone(gs.byClaim)
@@ -30,7 +31,8 @@ func (gs *Guards) Stoppable(ctx context.Context, claim string) error {
 			continue
 		}
 		if err := g.only.Stoppable(ctx); err != nil {
-			errs = append(errs, fmt.Errorf("%s stays on this node, because solovip could not verify a stop of its guarded services (%w); `solovip fence now %s` kills them and moves it",
+			errs = append(errs, fmt.Errorf("%s stays on this node, because solovip would be unable to verify that its guarded "+
+				"services have stopped (%w); to kill the services and move the VIP anyway, run `solovip fence now %s`",
 				name, err, shellword.Quote(name)))
 		}
 	}

@@ -17,13 +17,15 @@ import (
 // NameUnits replaces aliases of guarded units by what systemd calls the units. Otherwise two files that name the same unit in
 // different ways would have two services.
 func NameUnits(ctx context.Context, cfg *config.Config, log *slog.Logger) {
-	ctx, cancel := wait.Limit{Name: "the time to ask systemd", Time: time.Second}.Within(ctx) // the start must not wait for long
+	// The start must not wait for long.
+	ctx, cancel := wait.Limit{Name: "the time limit for querying systemd", Time: time.Second}.Within(ctx)
 	defer cancel()
 	for i := range cfg.Guards {
 		if g := &cfg.Guards[i]; g.Systemd != "" {
 			name, err := guard.UnitName(ctx, SystemdUnits, g.Systemd)
 			if err != nil {
-				log.Warn("asking systemd whether a guarded unit is an alias failed", "unit", g.Systemd, "err", err)
+				log.Warn("cannot query systemd to find out whether the name of a guarded unit is an alias",
+					"unit", g.Systemd, "err", err)
 			}
 			g.Systemd = name
 		}
@@ -48,7 +50,7 @@ func SystemdUnits(ctx context.Context) (guard.Units, error) {
 	case ctx.Err() != nil:
 		err = fmt.Errorf("systemd does not answer: %w", context.Cause(ctx))
 	default:
-		err = fmt.Errorf("%w: is this host run by systemd?", err)
+		err = fmt.Errorf("%w: is systemd running on this host?", err)
 	}
 	end(nil)
 	return nil, err

@@ -13,8 +13,9 @@ func (gs *Guards) Warnings() (all []diagnose.Warning) {
 		if g.Stateful.Pacemaker != "" {
 			all = append(all, diagnose.Warning{
 				Claim: g.Protects, Guard: g.Name,
-				Text:   "the OCF agent needs Pacemaker's " + g.Stateful.Pacemaker + ", so a replica may lack data",
-				Remedy: "write promote and role commands of your own, or let the VIP follow the service: see docs/tasks/data.md",
+				Text: "the OCF agent needs Pacemaker's " + g.Stateful.Pacemaker + ", and without that a replica may be missing data",
+				Remedy: "use promote and role commands of your own, or make the VIP follow the service's own failover: " +
+					"see docs/tasks/data.md",
 			})
 		}
 	}

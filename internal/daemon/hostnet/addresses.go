@@ -18,7 +18,7 @@ const greetings = 3
 func (h *Host) greet(a holding.Address) {
 	for range greetings {
 		if err := h.Kernel.Announce(a.Interface, a.Prefix.Addr()); err != nil {
-			h.bg.Log.Debug("announcing an address", "address", a.String(), "err", err)
+			h.bg.Log.Debug("announcing an address failed", "address", a.String(), "err", err)
 			return
 		}
 	}
@@ -41,7 +41,8 @@ func (h *Host) greetAgain(iface string) {
 	for some := range slices.Chunk(all, AnnounceTogether) {
 		for range greetings {
 			if err := h.Kernel.Announce(iface, some...); err != nil {
-				h.bg.Limited.Warn("announcing addresses from another MAC address failed", "of", iface, "err", err)
+				h.bg.Limited.Warn("announcing the VIPs failed after their interface came up or changed its MAC address",
+					"of", iface, "err", err)
 				return
 			}
 		}
@@ -112,7 +113,8 @@ func (h *Host) Changed(ev vip.Event, repair func(claims []string)) (sources stri
 	}
 	h.recordHosts() // the address has turned out to be the host's own
 	if err := h.Hush(); err != nil {
-		h.bg.Log.Error("solovip's nftables rules cannot be updated: a VIP that is also this host's own address answers here even while another node holds it", "err", err)
+		h.bg.Log.Error("solovip's nftables rules cannot be updated. If a VIP is also this host's own address, "+
+			"this host answers for it even while another node holds it", "err", err)
 	}
 	return place.Interface
 }

@@ -38,7 +38,8 @@ func (h *Host) LockGate() (err error) {
 func (h *Host) OpenGate(adopted map[string]node.Kept) (err error) {
 	s := h.claims.Settings()
 	if s.Node.ByLifetime {
-		h.bg.Log.Warn("the setting `gate lifetime` makes failovers slower: no nftables rule blocks the VIPs of a frozen or killed daemon, so the next holder waits until their valid_lft has run out", "late", vip.LifetimeLate)
+		h.bg.Log.Warn("the setting `gate lifetime` makes failovers slower: no nftables rule blocks the VIPs of a frozen or "+
+			"killed daemon, so the next holder has to wait until the addresses expire (valid_lft)", "late", vip.LifetimeLate)
 	}
 	if !s.Gated() {
 		if h.Gate != nil {
@@ -68,15 +69,16 @@ func (h *Host) Armer() executor.Gate {
 func (h *Host) Unguard(off []holding.Address) error { return executor.Unguard(h.Armer(), off) }
 
 // AnotherKernel is the remedy for a part of nftables that is missing.
-const AnotherKernel = "install the kernel's modules, or use a kernel that has this"
+const AnotherKernel = "install the missing kernel modules, or use a kernel that supports this nftables feature"
 
 // GateError adds the remedy to the error of a gate that cannot be opened.
 func GateError(mode arbiter.Mode, err error) error {
-	remedy := "load the module nf_tables, and give this process CAP_NET_ADMIN; where there is no nf_tables,"
+	remedy := "load the module nf_tables, and give this process CAP_NET_ADMIN; if nf_tables is not available,"
 	if errors.Is(err, gate.ErrRefused) {
 		remedy = AnotherKernel + ", or"
 	}
-	return fmt.Errorf("mode %v needs the gate, which makes the kernel silence a VIP in time: %w: %s write fencing { gate lifetime }", mode, err, remedy)
+	return fmt.Errorf("mode %v needs nftables rules that block a VIP when its permission expires, "+
+		"but they cannot be set up (%w): %s set fencing { gate lifetime }", mode, err, remedy)
 }
 
 // Hush stops this host from answering ARP and neighbour discovery for the addresses of claims that it does not
@@ -115,7 +117,8 @@ func (h *Host) armAdopted(adopted map[string]node.Kept) {
 			}
 			for _, name := range some {
 				if err := arm(name); err != nil {
-					h.bg.Log.Warn("the nftables rules that let the VIPs of the previous run answer cannot be renewed", "claim", name, "err", err) // the node tries again
+					h.bg.Log.Warn("cannot renew the nftables rules that allow traffic for the VIPs adopted from the previous "+
+						"solovip process; retrying", "claim", name, "err", err) // the node tries again
 				}
 			}
 		}
@@ -174,10 +177,10 @@ func (h *Host) CloseGate() {
 	} else if err == nil {
 		err = h.Gate.Close()
 	}
-	const undo = "until solovip runs again, or `nft delete table inet solovip` and `nft delete table arp solovip`"
+	const undo = "until solovip is started again, or you run `nft delete table inet solovip` and `nft delete table arp solovip`"
 	if err != nil {
 		h.bg.Log.Warn("solovip's nftables rules cannot be removed: VIPs stay blocked "+undo, "err", err)
 	} else if len(stays) > 0 {
-		h.bg.Log.Warn("this host has virtual addresses by its own configuration: it does not answer for them "+undo, "addresses", stays)
+		h.bg.Log.Warn("some VIPs are also in this host's own network configuration: they stay blocked "+undo, "addresses", stays)
 	}
 }

@@ -12,7 +12,7 @@ import (
 // TestGateErrorHasTheRemedy: who has nf_tables is not told to load it.
 func TestGateErrorHasTheRemedy(t *testing.T) {
 	got := GateError(arbiter.ModeLease, fmt.Errorf("%w tables", gate.ErrRefused)).Error()
-	if !strings.HasSuffix(got, "this kernel refuses tables: "+AnotherKernel+", or write fencing { gate lifetime }") {
+	if !strings.HasSuffix(got, "this kernel refuses tables): "+AnotherKernel+", or set fencing { gate lifetime }") {
 		t.Error(got)
 	}
 }

@@ -168,7 +168,8 @@ func (h *Host) DropStanding() {
 // Tidy removes released claims from the run state's file. If that fails, a successor looks for them and finds nothing.
 func (h *Host) Tidy() {
 	if err := h.Run.Tidy(); err != nil {
-		h.bg.Log.Warn("the file in the run directory cannot be updated: it still lists VIPs that are released", "err", err)
+		h.bg.Log.Warn("solovip's state file in the run directory cannot be updated, "+
+			"so it still lists VIPs that have been released; this is harmless", "err", err)
 	}
 }
 
@@ -184,7 +185,7 @@ func (h *Host) Close() {
 	}
 	if h.Kernel != nil {
 		if err := h.Kernel.Close(); err != nil {
-			h.bg.Log.Warn("closing solovip's netlink sockets at its exit failed", "err", err)
+			h.bg.Log.Warn("closing solovip's netlink sockets failed during shutdown", "err", err)
 		}
 	}
 }

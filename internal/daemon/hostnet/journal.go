@@ -43,7 +43,8 @@ func (j Journal) RecordAddresses(c *executor.Claim) error {
 // Settle notes that the guarded services of the previous holder can no longer run.
 func (j Journal) Settle(claim string) {
 	if err := j.Run.Settle(claim); err != nil {
-		j.bg.Log.Warn("the file in the run directory cannot be written: if this daemon dies, the next holder waits for guarded services that no longer run", "claim", claim, "err", err)
+		j.bg.Log.Warn("solovip's state file in the run directory cannot be written: if this daemon dies, "+
+			"the next holder will wait needlessly for guarded services that have already stopped", "claim", claim, "err", err)
 	}
 }
 

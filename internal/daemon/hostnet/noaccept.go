@@ -50,9 +50,10 @@ func (n *NoAccept) set(claim string, addrs []netip.Addr) {
 // Restore makes the rules for no_accept again if somebody has removed them.
 func (n *NoAccept) Restore() {
 	if gone, err := n.routed.Restore(); err != nil {
-		n.bg.Limited.Error("the rules for no_accept cannot be checked or restored: these addresses may answer", "err", err)
+		n.bg.Limited.Error("the nftables rules for no_accept cannot be checked or restored: "+
+			"the host may accept packets to these VIPs", "err", err)
 	} else if gone {
-		n.repairs.Add("address", routedTable, "the nftables rules for no_accept were gone")
+		n.repairs.Add("address", routedTable, "the nftables rules for no_accept were missing")
 	}
 }
 

@@ -51,8 +51,9 @@ func (h *Host) TakesOwnAddress(next *settings.Settings) error {
 	for _, name := range slices.Sorted(maps.Keys(next.Instances)) {
 		for _, a := range next.Instances[name].Addresses {
 			if a.Prefix == sources[a.Place()] && !next.Instances[name].Owner && !slices.ContainsFunc(h.Placer.Hosts(), at(a)) {
-				return fmt.Errorf("%s: %v is this host's own address, and would be removed when another node holds it: "+
-					"correct the address, or give the instance priority 255; nothing was changed", name, a)
+				return fmt.Errorf("%s: the VIP %v is this host's own address, so this host would lose that address whenever "+
+					"another node holds the VIP: correct the address, or give the instance priority 255; nothing was changed",
+					name, a)
 			}
 		}
 	}
@@ -130,6 +131,7 @@ func (h *Host) recordHosts() {
 		err = durable.ReplaceJSON(path, own, 0o600)
 	}
 	if err != nil {
-		h.bg.Limited.Warn("the host's own addresses cannot be noted for the next start", "err", err)
+		h.bg.Limited.Warn("cannot save the list of this host's own addresses, which solovip needs at its next start to "+
+			"distinguish them from VIPs", "err", err)
 	}
 }

@@ -24,7 +24,8 @@ func (m *Repairs) Add(what, whose, why string) {
 	}
 	m.all[what]++
 	m.mu.Unlock()
-	m.log.Warn("somebody has changed what this node had set up; it is restored", "what", what, "of", whose, "found", why)
+	m.log.Warn("somebody has changed the network configuration that solovip set up; solovip has restored it",
+		"what", what, "of", whose, "found", why)
 }
 
 // Snapshot returns the counts by kind.

@@ -94,7 +94,8 @@ func (r *Resets) Part(c *executor.Claim, leaving []holding.Address) {
 	case cut:
 		r.bg.Limited.Warn("some client connections could not be reset", "claim", c.Name, "connections", n, "err", "timed out")
 	case n > 0:
-		r.bg.Log.Info("connections are reset before the VIP moves, so that clients reconnect at once", "claim", c.Name, "connections", n, "took", r.last.Sub(begin).Round(time.Millisecond))
+		r.bg.Log.Info("client connections were reset before the VIP moves, so that the clients reconnect at once",
+			"claim", c.Name, "connections", n, "took", r.last.Sub(begin).Round(time.Millisecond))
 	}
 }
 
@@ -124,7 +125,7 @@ func (r *Resets) allowance() time.Duration {
 func (r *Resets) Release(c *executor.Claim) error {
 	if err := r.closed.Set(c.Name, nil); err != nil {
 		r.left = true
-		r.bg.Limited.Error("the rules of reset_connections cannot be removed", "claim", c.Name, "table", table, "err", err)
+		r.bg.Limited.Error("the nftables rules for reset_connections cannot be removed", "claim", c.Name, "table", table, "err", err)
 	}
 	return nil
 }

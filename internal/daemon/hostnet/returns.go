@@ -32,7 +32,8 @@ func (h *Host) watchFilters() {
 		if links := h.Linked(); slices.ContainsFunc(links, func(l holding.Link) bool { return l.MAC != "" }) {
 			filters, err := finder.Find()
 			if err != nil {
-				h.bg.Limited.Warn("the firewall cannot be checked for a reverse-path filter that would hide addresses with use_vmac", "err", err)
+				h.bg.Limited.Warn("cannot check whether the firewall has a reverse-path filter, "+
+					"which would drop packets to VIPs with use_vmac", "err", err)
 			}
 			if err != nil && len(filters) == 0 {
 				return // what was found last stays

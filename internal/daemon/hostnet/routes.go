@@ -77,7 +77,8 @@ func (r Routes) limit(c *executor.Claim) {
 		}
 	}
 	if err := r.Routing.EndAt(c.Name, end); err != nil {
-		r.bg.Limited.Warn("if this process is stopped, the virtual routes and rules stay until it is replaced", "claim", c.Name, "err", err)
+		r.bg.Limited.Warn("cannot set the expiry timer for the virtual routes and rules: if this process freezes, "+
+			"they stay in place until it is restarted", "claim", c.Name, "err", err)
 	}
 }
 
@@ -96,7 +97,7 @@ func (h *Host) subnetRestored(claim string, a holding.Address, err error) {
 		h.bg.Limited.Error("restoring the addresses of this host failed", "err", fmt.Errorf("add the route to the subnet of %s: %w", a, err))
 		return
 	}
-	h.Repairs.Add("route", claim, a.String()+": the route to its subnet was gone")
+	h.Repairs.Add("route", claim, a.String()+": the route to its subnet was missing")
 }
 
 // leaving reports whether this run or the previous one may have a virtual address at this place that the configuration no longer has.

@@ -20,7 +20,8 @@ func markOf(c *config.Cluster) string { return c.KeyFile + ".joining" }
 
 // Mark notes that the standby mode lasts only until the other nodes have joined the cluster.
 func Mark(c *config.Cluster) error {
-	return durable.WriteFile(markOf(c), []byte("The standby mode of this node ends when the other one has joined.\n"), 0o644)
+	const text = "This node stays in standby mode until the other node has joined the cluster.\n"
+	return durable.WriteFile(markOf(c), []byte(text), 0o644)
 }
 
 // Unmark undoes Mark.

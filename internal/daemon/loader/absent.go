@@ -97,13 +97,15 @@ func (l *Loader) absent(cfg *config.Config) string {
 	was, _ := background.Within(background.DiskAnswers, func() (member.Stored, error) { return member.ReadStored(filepath.Join(l.opt.StateDir, "node.json")) }) // without it the host is new
 	for _, n := range c.Nodes {
 		if was.Cluster == c.Name && was.Node == n.Name {
-			return fmt.Sprintf("waiting for %v, the address of %s in cluster %s: give this host that address. "+
-				`If it is gone for good, follow "Give a node another address" or "All nodes have new addresses" in docs/tasks/cluster.md`,
+			return fmt.Sprintf("waiting for %v, the address of %s in cluster %s: add that address to this host. "+
+				`If the address has changed permanently, follow "Give a node another address" `+
+				`or "All nodes have new addresses" in docs/tasks/cluster.md`,
 				n.Addr, n.Name, c.Name)
 		}
 	}
 	if !slices.ContainsFunc(host, netip.Addr.IsGlobalUnicast) {
-		return fmt.Sprintf("waiting for the address of a node of cluster %s: this host has no address yet", c.Name)
+		return fmt.Sprintf("this host has no IP address yet: waiting until it has the address of one of the nodes of cluster %s",
+			c.Name)
 	}
 	return ""
 }

@@ -123,7 +123,7 @@ func (w *editWatch) startError(cfg *config.Config) error {
 		return err
 	}
 	if cfg.Cluster == nil && w.mode.Permits() {
-		return errors.New("it has no cluster block")
+		return errors.New("the configuration has no cluster block")
 	}
 	if cfg.Cluster != nil {
 		if _, err := member.RecordsID(cfg.Cluster); err != nil {

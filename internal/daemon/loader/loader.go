@@ -154,7 +154,7 @@ func (l *Loader) Read(ctx context.Context) (*config.Config, error) {
 }
 
 // ErrStopped is returned when the daemon is stopped before it has a configuration.
-var ErrStopped = errors.New("stopped before a configuration was loaded")
+var ErrStopped = errors.New("solovip was stopped before it had loaded a configuration")
 
 // Partly is logged at a start with a configuration that has errors.
 const Partly = "the configuration has errors: this node goes on without the broken parts"
@@ -245,7 +245,7 @@ func (l *Loader) KeepCopy(r Configuration) {
 func (l *Loader) DropCopy() {
 	l.bg.Lanes.Run(copyLane, func(context.Context) {
 		if err := os.RemoveAll(control.ConfigCopy(l.opt.RunDir)); err != nil {
-			l.bg.Log.Warn("removing the copy of the configuration failed", "err", err)
+			l.bg.Log.Warn("removing the copy of the configuration from the run directory failed", "err", err)
 		}
 	})
 }

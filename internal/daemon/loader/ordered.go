@@ -100,7 +100,7 @@ func (p *Previewer) PlanFor(ctx context.Context, caller string) (rollout.Plan, e
 	seen.describe(&plan)
 	p.InLoop(func() {
 		if l.offer.stage == rollout.Loading {
-			err = errors.New("a reload is under way")
+			err = errors.New("a reload is already in progress")
 			return
 		}
 		l.offer = offer{
@@ -142,7 +142,7 @@ func (s sighting) withholdQuotes(plan *rollout.Plan) {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s%v has %s: %s", errorMark(f), f.Pos, kind, more))
 	}
 	if _, inOurWords := errors.AsType[refusalError](s.refusal); s.refusal != nil && !inOurWords {
-		plan.Refusal = "they contain an error; " + more
+		plan.Refusal = "the configuration contains an error; " + more
 	}
 }
 
@@ -162,7 +162,7 @@ func (p *Previewer) LoadFor(caller, plan string, until time.Time) error {
 		if !isOffered || now.After(o.until) || now.After(until) {
 			return
 		}
-		l.bg.Log.Info("an operator reloads all nodes", "member", caller)
+		l.bg.Log.Info("reloading, because an operator ran `solovip reload --all`", "member", caller)
 		err = p.AskWorkers()
 		if err == nil {
 			o.stage = rollout.Loading

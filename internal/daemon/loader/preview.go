@@ -155,7 +155,8 @@ func (l *Loader) changes(ctx context.Context) (lines []string, pools map[string]
 	}
 	dir := control.ConfigCopy(l.opt.RunDir)
 	if _, err := os.Stat(dir); err != nil {
-		return []string{"not known, because the copy of the running configuration is lost: " + err.Error()}, nil
+		const missing = "the changes cannot be listed, because solovip's copy of the running configuration is missing: "
+		return []string{missing + err.Error()}, nil
 	}
 	before := parse(os.DirFS(dir))
 	after := parse(os.DirFS("/"))

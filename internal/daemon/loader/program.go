@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/internal/script"
@@ -53,10 +54,11 @@ func (p program) try(ctx context.Context) error {
 	}
 	found, err := p.errorsBy(ctx, path)
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s timed out checking the configuration after %v: try `solovip config check`", path, member.ReloadLimit)
+		return fmt.Errorf("%s timed out checking the configuration after %s: try `solovip config check`",
+			path, quote.Duration(member.ReloadLimit))
 	}
 	if err != nil {
-		return fmt.Errorf("%s cannot be run: %w: reinstall it", path, err)
+		return fmt.Errorf("%s cannot be run: %w: reinstall solovip", path, err)
 	}
 	mayBeUnused := len(found) > 0 && p.opt.Keepalived != nil // that test also covers blocks which this daemon does not read
 	if mayBeUnused {

@@ -146,7 +146,8 @@ func (l *Loader) tooEarly(next *settings.Settings, running *node.Node) error {
 		had := func(old node.ClaimConfig) bool { return old.Name == c.Name && old.Stateful == c.Stateful }
 		if names != "" && c.Stateful != (node.Stateful{}) && !slices.ContainsFunc(l.claims.Settings().Node.Claims, had) {
 			return refusalError{
-				fmt.Errorf("the guards of %s cannot use before_address, roles or stay_out while %s runs an earlier release; nothing was changed", c.Name, names),
+				fmt.Errorf("the guards of %s cannot use before_address, roles or stay_out while %s runs an earlier release of "+
+					"solovip; nothing was changed", c.Name, names),
 				"install this release on " + names + "; then repeat the reload",
 			}
 		}
@@ -187,7 +188,8 @@ const (
 )
 
 // errCluster refuses a reload that changes what only a restart can change.
-var errCluster = errors.New("the cluster, witness, bucket or fencing block, or net_namespace, has changed, which needs a restart of solovip; nothing was changed")
+var errCluster = errors.New("a reload cannot apply changes to net_namespace or to the cluster, witness, " +
+	"bucket or fencing block: they need a restart of solovip; nothing was changed")
 
 // errEmpty refuses a reload after the file was emptied.
 var errEmpty = errors.New("the file has no vrrp_instance, no virtual_server and no cluster block; nothing was changed")

@@ -21,10 +21,11 @@ const (
 )
 
 var (
-	errDiskHangs = errors.New("the disk with the state directory is not responding, so the new program could not start: repair the " +
-		"disk, or move the VIPs with `solovip standby on` and reboot")
-	errDiskSlow = errors.New("the disk with the state directory is too slow for the new program to keep the VIPs: try again later, or " +
-		"move them first with `solovip standby on`")
+	errDiskHangs = errors.New("the disk with the state directory is not responding, " +
+		"so the new solovip process would not be able to start: repair the disk, " +
+		"or move the VIPs with `solovip standby on` and reboot")
+	errDiskSlow = errors.New("the disk with the state directory is too slow, so this node could lose its VIPs during the live " +
+		"upgrade: try again later, or first move the VIPs away with `solovip standby on`")
 )
 
 // TrySuccessors tries the installed program and the disk for each request of a live upgrade, and sends the result to Successors.
@@ -48,7 +49,7 @@ func (l *Loader) trySuccessor(ctx context.Context, write func() error) error {
 	// The next program has to start within one permission, so that must not get shorter during the checks.
 	go background.Every(ctx, time.Second, func() { l.bg.Post(node.Busy{}) })
 	if err := l.installed().try(ctx); err != nil {
-		return fmt.Errorf("the new program would not be able to start: %w", err)
+		return fmt.Errorf("the new solovip process would not be able to start: %w", err)
 	}
 	if err := l.previewer.Load().checkUnloadedEdit(ctx); err != nil {
 		return err
@@ -77,7 +78,7 @@ func tryDisk(write func() error) error {
 
 // Stay refuses a live upgrade.
 func (l *Loader) Stay(why error) {
-	l.bg.Log.Error("live upgrade refused: this process continues", "err", why)
+	l.bg.Log.Error("live upgrade refused: the current solovip process keeps running", "err", why)
 	l.Stayed++
 	l.StayWhy = why.Error()
 }

@@ -29,8 +29,8 @@ func (p *Previewer) checkUnloadedEdit(ctx context.Context) error {
 		return fmt.Errorf("the configuration files could not be compared with the running configuration: %w", err)
 	}
 	if harm != "" {
-		return fmt.Errorf("the upgrade would load an edit that has not been loaded yet. On the holder, %s. "+
-			"Undo the edit, or load it with `solovip reload --all`", harm)
+		return fmt.Errorf("the configuration was edited but has not been reloaded, and the upgrade would load that edit. "+
+			"On the holder, %s. Undo the edit, or load it with `solovip reload --all`", harm)
 	}
 	return nil
 }

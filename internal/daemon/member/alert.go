@@ -69,7 +69,7 @@ func (a *Alerts) Problems(unit string) []health.Problem {
 	}
 	return []health.Problem{{ // the reason may name the command's arguments, which are nobody's business
 		Kind: health.Unwatched, Level: health.Degraded, About: "alert",
-		Text: "the command of `alert` fails, so this node could not report the last incident",
+		Text: "sending an alert failed (see `alert` in the configuration), so this node could not report the last incident",
 		Next: "journalctl -u " + unit + " --grep alert",
 	}}
 }
@@ -109,7 +109,7 @@ func (a *Alerts) Run(ctx context.Context, look func() Surroundings) {
 			text := now.describe(command.cluster, tell)
 			told := text
 			if incident.Missed != "" && tell == health.OK {
-				told += "\nNobody could be told of this while it lasted:\n" + incident.Missed
+				told += "\nThe following alert could not be delivered during the incident:\n" + incident.Missed
 			}
 			err := a.tell(ctx, *command, now, tell, told)
 			incident.Done(boottime.Now(), tell, now.Problems, text, err)
@@ -160,7 +160,7 @@ func (a *Alerts) tell(ctx context.Context, command pager, now Surroundings, verd
 		Problem []health.Problem `json:"problems"`
 	}{command.cluster, now.Member, verdict, now.Problems})
 	if err != nil {
-		return fmt.Errorf("describe the incident: %w", err)
+		return fmt.Errorf("encode the incident as JSON for the alert command: %w", err)
 	}
 	text = strings.ReplaceAll(text, "\x00", " ") // no program starts with that in its environment
 	command.Env = []string{"SOLOVIP_VERDICT=" + verdict.String(), "SOLOVIP_TEXT=" + text, "SOLOVIP_JSON=" + string(object)}

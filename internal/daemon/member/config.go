@@ -28,14 +28,15 @@ type Options struct {
 
 // Broken returns the error for a configuration whose errors have been logged.
 func (o Options) Broken() error {
-	return fmt.Errorf("%s: %w: `solovip config check %s` shows them", o.File, ErrConfig, o.File)
+	return fmt.Errorf("%s: %w: run `solovip config check %s` to list them", o.File, ErrConfig, o.File)
 }
 
 // BrokenBy is Broken with the first error of the report, for those who do not read the log.
 func (o Options) BrokenBy(report *config.Report) error {
 	for _, f := range report.Findings {
 		if f.Severity == config.Error {
-			return fmt.Errorf("%w, the first at %s: %s (`solovip config check %s` shows all)", ErrConfig, f.Pos, f.Text, o.File)
+			return fmt.Errorf("%w, the first at %s: %s (run `solovip config check %s` to list them all)",
+				ErrConfig, f.Pos, f.Text, o.File)
 		}
 	}
 	return o.Broken()

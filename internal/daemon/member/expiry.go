@@ -56,7 +56,7 @@ const (
 )
 
 // replaceInvalid is how a node gets another certificate when it has no valid one to show.
-const replaceInvalid = status.Join + "; or install another certificate"
+const replaceInvalid = status.Join + "; or install a new certificate"
 
 // Invalid returns the problem that a node's certificate has ended or is not valid yet, if it has that.
 func (e *Expiry) Invalid(now time.Time) []health.Problem {
@@ -74,7 +74,7 @@ func Expires(file, ca, then string, now time.Time) error {
 	if c == nil {
 		return nil
 	}
-	const renew = "run `solovip renew`, or install another one"
+	const renew = "run `solovip renew`, or install a new certificate"
 	if p, invalid := c.Invalid(now, then, renew); invalid {
 		return fmt.Errorf("%s; %s", p.Text, p.Next)
 	}

@@ -51,5 +51,5 @@ func (s *Store) MigrateMembers(file arbiter.Members) {
 
 // LogUnread logs a file of a newer release without which a node can run.
 func LogUnread(log *slog.Logger, err error) {
-	log.Warn("a file of a newer release is not used, and stays as it is", "err", err)
+	log.Warn("ignoring a file that was written by a newer release of solovip; the file is left unchanged", "err", err)
 }

@@ -130,6 +130,6 @@ func (r *Roster) set(lists ...arbiter.Members) {
 		lists = append(lists, arbiter.Members{List: *d})
 	}
 	if err := r.mesh.SetPeers(peers(r.Self, lists...)); err != nil {
-		r.log.Error("the mesh keeps its old members: the new ones cannot be set", "err", err)
+		r.log.Error("the new member list cannot be applied to the mesh, so the mesh keeps using the previous list", "err", err)
 	}
 }

@@ -45,7 +45,8 @@ func (k *MeshKey) Watch(ctx context.Context, m *mesh.Mesh, log *slog.Logger) {
 				why = err.Error()
 			}
 			if why != "" && why != logged {
-				log.Warn("the mesh key's file cannot be used: the mesh goes on with the key that it has, and the next restart needs the file", "err", err)
+				log.Warn("the mesh key file cannot be used. The mesh keeps using the key in memory, "+
+					"but the file must be repaired before solovip is restarted", "err", err)
 			}
 			logged = why
 		}

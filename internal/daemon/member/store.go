@@ -78,7 +78,7 @@ func (o Owner) moved(data Stored) string {
 	case data.Cluster != o.Cluster:
 		return fmt.Sprintf("from %s to %s", data.Cluster, o.Cluster)
 	case data.Key != "" && data.Key != o.Key:
-		return "to a cluster of the same name that has another mesh key"
+		return "to a cluster with the same name but a different mesh key"
 	}
 	return ""
 }
@@ -114,7 +114,7 @@ func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
 		err, s.data = errors.New(why), Stored{}
 	}
 	if how := self.moved(s.data); err == nil && how != "" {
-		log.Info("this node has moved to another cluster: it follows the list of members there", "moved", how)
+		log.Info("this node has moved to a different cluster, and now uses that cluster's member list", "moved", how)
 		s.data = s.data.inAnotherCluster()
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -122,7 +122,8 @@ func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
 			aside, asideErr := durable.SetAside(path)
 			err = errors.Join(fmt.Errorf("kept as %s: %w", cmp.Or(aside, path), err), asideErr)
 		}
-		log.Error("the node's state cannot be used: it counts as lost. In a cluster this node takes no VIP until every other node has answered it; whether it was in standby mode is forgotten", "err", err)
+		log.Error("this node's state file cannot be used, so its saved state is lost, including any standby mode. "+
+			"If this node is in a cluster, it takes no VIP until every other node has answered", "err", err)
 		s.data.Left, s.data.Witness, s.data.Standby, s.data.Bound = true, lostWitness, false, permission.Bound{Longest: permission.LostBind}
 		s.data.Parting = arbiter.PartingVote{}
 	}
@@ -135,7 +136,8 @@ func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
 		return struct{}{}, errors.Join(os.MkdirAll(dir, 0o750), s.Change(func(*Stored) {}))
 	})
 	if err != nil {
-		log.Error("in a cluster this node takes no VIP until its state can be stored: free the disk, or repair the state directory", "err", err)
+		log.Error("this node's state file cannot be written: free some disk space, or repair the state directory. "+
+			"If this node is in a cluster, it takes no VIP until then", "err", err)
 	}
 	return s
 }
@@ -146,7 +148,8 @@ func (s *Store) LacksCluster(cfg *config.Config) error {
 	if cfg.Cluster != nil || cfg.Missing == "" || s.data.Cluster == "" {
 		return nil
 	}
-	return fmt.Errorf("this node belongs to the cluster %s, and there is no cluster block: it may be in the file that is missing (%s): restore that file, or remove the include",
+	return fmt.Errorf("this node belongs to the cluster %s, but the configuration has no cluster block. "+
+		"The block may be in an included file that is missing (%s): restore that file, or remove the include",
 		s.data.Cluster, cfg.Missing)
 }
 
@@ -156,7 +159,7 @@ func ReadStored(path string) (data Stored, err error) {
 		return data, err
 	}
 	if data.Incarnation == 0 {
-		return data, errors.New("the state file has no start counter (incarnation)")
+		return data, errors.New("the state file is incomplete: the field incarnation, which counts solovip's starts, is missing or 0")
 	}
 	return data, nil
 }

@@ -40,7 +40,8 @@ func (b *balancing) watch(ctx context.Context, runDir string, every time.Duratio
 			missed = 0
 			b.outages.Store(&all)
 		} else if missed++; missed >= silentAfter {
-			b.outages.Store(&[]lvs.Outage{{Why: "the worker for virtual servers does not answer, so nothing checks the real servers"}})
+			b.outages.Store(&[]lvs.Outage{{Why: "the solovip process that manages the virtual servers is not responding, " +
+				"so the real servers are not being checked"}})
 		}
 	}
 }

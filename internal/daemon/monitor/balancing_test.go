@@ -62,5 +62,6 @@ func TestUnservedVirtualServers(t *testing.T) {
 	if err := os.WriteFile(control.SocketPath(control.LVSDir(dir)), nil, 0o600); err != nil { // as a worker leaves it that was killed
 		t.Fatal(err)
 	}
-	says(true, health.Degraded, "the kernel does not balance as configured (the worker for virtual servers does not answer, so nothing checks the real servers)")
+	says(true, health.Degraded, "the kernel does not balance as configured "+
+		"(the solovip process that manages the virtual servers is not responding, so the real servers are not being checked)")
 }

@@ -87,7 +87,7 @@ func (n *Prober) LookForConflicts(now time.Time) {
 // whoHas asks the link who has an address. The observers hear the answers.
 func (n *Prober) whoHas(a vip.Address) {
 	if err := n.host.Kernel.Ask(a.Interface, a.Prefix.Addr()); err != nil {
-		n.bg.Log.Debug("probing for other hosts that use a VIP", "err", err)
+		n.bg.Log.Debug("probing for other hosts that use a VIP failed", "err", err)
 	}
 }
 

@@ -113,7 +113,7 @@ func (n *Prober) observeOn(ctx context.Context, iface string, claims map[netip.A
 		err := n.host.Kernel.Observe(ctx, iface, addrs, emit)
 		if err != nil && err.Error() != said {
 			said = err.Error()
-			n.bg.Log.Warn("cannot listen for other hosts that use the addresses; retrying", "interface", iface, "err", err)
+			n.bg.Log.Warn("cannot listen for other hosts that use the VIPs; retrying", "interface", iface, "err", err)
 		}
 		wait.Pause(ctx, retryAfter)
 	}

@@ -21,7 +21,8 @@ func (n *Prober) AskReference() {
 	n.bg.Go(func() {
 		err := ping(n.bg.Ctx, addr, referenceLimit)
 		if err != nil {
-			n.bg.Limited.Info("the reference address does not answer", "reference", addr, "err", err)
+			n.bg.Limited.Info("the address set with `reference` in the fencing block does not answer pings",
+				"reference", addr, "err", err)
 		}
 		n.bg.Post(node.ReferenceDone{Answers: err == nil})
 	})

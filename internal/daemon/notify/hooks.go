@@ -33,7 +33,8 @@ func (n *Notifier) StartUp(ctx context.Context, cfg *config.Config) (succeeds bo
 		return false
 	}
 	if err != nil {
-		n.bg.Log.Warn("startup_script runs again if this process dies: its run cannot be recorded", "err", err)
+		n.bg.Log.Warn("cannot record that startup_script has run, so it will run again if this process dies and is restarted",
+			"err", err)
 	}
 	// The guardian allows a minute until the first heartbeat, and 2 s between heartbeats from then on.
 	n.bg.Heart.After(30*time.Second, func() { n.runHook(ctx, cfg, "startup_script", hook) })
@@ -63,7 +64,7 @@ func parentID() ([]byte, error) {
 	}
 	stat, err := parent.Stat()
 	if err != nil {
-		return nil, fmt.Errorf("look at process %d: %w", parent.PID, err)
+		return nil, fmt.Errorf("read the start time of process %d: %w", parent.PID, err)
 	}
 	return fmt.Appendf(nil, "%d %d", parent.PID, stat.Starttime), nil
 }

@@ -16,7 +16,7 @@ func TestHookTimeout(t *testing.T) {
 	log := &await.Log{}
 	d := &Notifier{bg: background.New(t.Context(), log.Logger(), nil)}
 	d.runHook(t.Context(), &config.Config{}, "startup_script", config.Hook{Command: reading.Command{Args: []string{"/bin/sleep", "100"}}, Timeout: 20 * time.Millisecond})
-	if !strings.Contains(log.String(), "killed after 20ms") {
+	if !strings.Contains(log.String(), "killed after 20 ms") {
 		t.Error(log)
 	}
 }

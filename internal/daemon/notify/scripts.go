@@ -88,7 +88,7 @@ func (t *tenure) runs(s script.Script) func(context.Context, time.Duration) erro
 		defer context.AfterFunc(lane, cancel)()
 		err := s.Run(ctx, limit)
 		if err != nil && t.ctx.Err() != nil {
-			return fmt.Errorf("%s: killed, because the permission has expired", s.Args[0])
+			return fmt.Errorf("%s: killed, because this node's permission to hold the VIP has expired", s.Args[0])
 		}
 		return err
 	}

@@ -43,7 +43,8 @@ func (n *Notifier) Leave(claims []status.Claim, next *settings.Settings) {
 		}
 	}
 	if err := durable.ReplaceJSON(filepath.Join(n.runDir, toldFile), t, 0o600); err != nil {
-		n.bg.Log.Warn("the notified states cannot be saved: the next solovip process may run notify scripts again for the same state", "err", err)
+		n.bg.Log.Warn("cannot record which states the notify scripts were last run for: "+
+			"the next solovip process may run notify scripts again for the same state", "err", err)
 	}
 }
 

@@ -50,19 +50,20 @@ func (c *Commands) forward(ctx context.Context, holder, claim, to string) (strin
 	case errors.Is(err, peercall.ErrOldRelease) && holder == to:
 		return wording.HoldsAlready(to, claim).String(), nil
 	case errors.Is(err, peercall.ErrOldRelease):
-		return "", fmt.Errorf("the holder %w, which accepts no commands from other nodes; nothing was done. On %s, run: "+
-			"solovip handover %s --to %s", err, holder, shellword.Quote(claim), shellword.Quote(to))
+		return "", fmt.Errorf("the holder %w of solovip, which does not accept commands from other nodes; nothing was done. "+
+			"On %s, run: solovip handover %s --to %s", err, holder, shellword.Quote(claim), shellword.Quote(to))
 	case errors.Is(err, peercall.ErrSilent):
 		return "", fmt.Errorf("the holder %w; nothing was done: see `solovip status`, or run this command on %s", err, holder)
 	case errors.Is(err, peercall.ErrUnconfirmed):
-		return "", fmt.Errorf("the holder %w. The handover has begun or never will: see `solovip status`, or repeat this command", err)
+		return "", fmt.Errorf("the holder %w. The handover may have begun; if not, it will not begin later. "+
+			"Check `solovip status`, or repeat this command", err)
 	}
 	return text, err
 }
 
 // Obey carries out a handover that another node has passed on. It never passes it on again.
 func (c *Commands) Obey(ctx context.Context, o peercall.Order) (string, error) {
-	c.bg.Log.Info("an operator on another node asks for a handover", "member", o.From, "claim", o.Claim, "to", o.To)
+	c.bg.Log.Info("an operator on another node has requested a handover", "member", o.From, "claim", o.Claim, "to", o.To)
 	inTime, cancel := context.WithTimeout(ctx, o.Until.Sub(boottime.Now()))
 	defer cancel()
 	if err := c.stoppable(inTime, o.Claim); err != nil {

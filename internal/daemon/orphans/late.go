@@ -35,7 +35,8 @@ func (s Services) KillUntil(ctx context.Context, known guard.Targets) {
 		targets.Kill()
 		if !logged && !targets.Empty() {
 			logged = true
-			s.Log.Warn("the clean-up after a worker is late, perhaps because a disk hangs: killing what is left of its guarded services")
+			s.Log.Warn("a solovip worker process has died and the clean-up is overdue, perhaps because a disk hangs: " +
+				"killing the remaining processes of the guarded services")
 		}
 		targets = now.Targets()
 	}

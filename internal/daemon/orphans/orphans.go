@@ -56,7 +56,8 @@ func (s Services) killWhile(ctx context.Context, orphaned func() bool) {
 	}
 	if len(guards) > 0 {
 		if err := runstate.Disown(s.RunDir); err != nil {
-			s.Log.Error("the marker file of the live upgrade cannot be deleted: VIPs may be adopted without their services", "err", err)
+			s.Log.Error("the marker file of the live upgrade cannot be deleted, "+
+				"so the next solovip process may keep the VIPs even though their guarded services have been killed", "err", err)
 		}
 	}
 	all.Wait()
@@ -70,7 +71,8 @@ func (s Services) orphanedBy(worker int) bool {
 
 func (s Services) insist(ctx context.Context, g *guard.Guard, orphaned func() bool) {
 	defer g.Close()
-	s.Log.Warn("no worker can stop a guarded service, perhaps because a disk hangs: killing the service", "guard", g.Name())
+	s.Log.Warn("solovip's worker process is stuck or dead and cannot stop a guarded service, perhaps because a disk hangs: "+
+		"killing the service", "guard", g.Name())
 	for {
 		err := g.Kill(ctx)
 		if err == nil {
@@ -96,7 +98,8 @@ func (s Services) find() (doomed []*guard.Guard) {
 	if err != nil {
 		more, configErr := s.configured(found)
 		found = append(found, more...)
-		s.Log.Error("solovip's record of a guarded service cannot be used: going by the configuration", "err", errors.Join(err, configErr))
+		s.Log.Error("solovip's record of a guarded service cannot be used, so the services to kill are looked up in the "+
+			"configuration instead", "err", errors.Join(err, configErr))
 	}
 	for _, g := range found {
 		runsEverywhere := g.Always() && !slices.Contains(listed, g.Name())

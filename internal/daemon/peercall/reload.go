@@ -21,7 +21,8 @@ type Reloads interface {
 }
 
 // ErrNoMeshKey refuses `solovip reload --all` where anybody could send its orders.
-var ErrNoMeshKey = errors.New("`solovip reload --all` needs a cluster with a mesh key; run `solovip reload` on each node, the holder last")
+var ErrNoMeshKey = errors.New("`solovip reload --all` needs a cluster with a mesh key; " +
+	"run `solovip reload` on each node instead, ending with the holder")
 
 // Peer is another node in `solovip reload --all`.
 type Peer struct {

@@ -65,7 +65,7 @@ func (s *Server) Serve(ctx context.Context, r arbiter.Request) {
 func (s *Server) send(r arbiter.Request, result reply) {
 	text := encode(result)
 	if len(text) > maxReply {
-		text = encode(reply{Error: "the answer is too long for the mesh"})
+		text = encode(reply{Error: "the response is too large to be sent over the mesh"})
 	}
 	s.Answer(arbiter.Answer{ID: r.ID, To: r.From, Claim: about, Yes: true, Reply: text})
 }
@@ -97,14 +97,14 @@ func (s *Server) handle(ctx context.Context, r arbiter.Request) (reply, error) {
 		text, err := s.Handover(ctx, Order{From: r.From, Claim: c.Claim, To: c.To, Until: until})
 		return reply{Text: text}, err
 	}
-	return reply{}, fmt.Errorf("that node's version of solovip does not know the request %.32q", c.Method)
+	return reply{}, fmt.Errorf("the request %.32q is not supported by the installed version of solovip", c.Method)
 }
 
 // explanation returns what `explain` and `fence why` print of a claim. Problems and what checks have printed stay on this host.
 func explanation(s status.Snapshot, name string) (reply, error) {
 	i := slices.IndexFunc(s.Claims, func(c status.Claim) bool { return c.Name == name })
 	if i < 0 {
-		return reply{}, fmt.Errorf("it has no instance or sync group %q", name)
+		return reply{}, fmt.Errorf("there is no instance or sync group named %q", name)
 	}
 	claim := s.Claims[i]
 	claim.Checks = slices.Clone(claim.Checks)

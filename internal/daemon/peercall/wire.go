@@ -50,7 +50,7 @@ type reply struct {
 func encode[M call | reply](message M) string {
 	text, err := json.Marshal(message)
 	if err != nil {
-		panic("peercall: a message is plain data and can be encoded: " + err.Error())
+		panic("peercall: internal error: cannot encode a message as JSON: " + err.Error())
 	}
 	return string(text)
 }

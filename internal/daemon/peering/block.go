@@ -28,7 +28,8 @@ func (p *Cluster) KeepBlock() {
 	p.bg.Lanes.Run("cluster block", func(ctx context.Context) {
 		written, err := writeNodes(p.opt, agreed)
 		if err != nil {
-			p.bg.Log.Warn("the members have changed, and the configuration file cannot be updated: write them into its cluster block", "members", agreed.String(), "err", err)
+			p.bg.Log.Warn("the cluster's members have changed, but the configuration file cannot be updated: "+
+				"edit its cluster block by hand so that it lists these members", "members", agreed.String(), "err", err)
 		}
 		if written {
 			background.Send(ctx, p.Written, agreed)

@@ -53,13 +53,14 @@ func (h *History) look(ctx context.Context, witness historian, log *slog.Logger)
 	}
 	p := &health.Problem{
 		Kind: health.Witness, Level: health.Degraded, About: "history",
-		Text: "nobody compacts the history of the etcd, which will fill up and then refuse the writes of all its clients", Next: etcd.Compaction,
+		Text: "etcd's history is not being compacted, so etcd will fill up and then refuse writes from all its clients",
+		Next: etcd.Compaction,
 	}
 	if h.compacts.Load() {
 		if err = witness.Compact(ctx, kept); err == nil {
 			kept.Long = false
 		} else {
-			p.Text = fmt.Sprintf("the etcd will fill up, because this node cannot compact it (%v)", err)
+			p.Text = fmt.Sprintf("etcd will fill up, because this node cannot compact etcd's history (%v)", err)
 			p.Next = "start etcd with --auto-compaction-retention=1h"
 		}
 	}

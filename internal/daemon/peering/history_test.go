@@ -41,10 +41,10 @@ func TestHistoryIsCompactedOnlyWhenTold(t *testing.T) {
 	}
 	says("by default", "--auto-compaction-retention")
 	witness.silent = errors.New("no answer")
-	says("while the etcd is silent", "nobody compacts")
+	says("while the etcd is silent", "is not being compacted")
 	h.compacts.Store(true)
 	witness.silent, witness.refuses = nil, errors.New("permission denied")
-	says("if the etcd refuses", "cannot compact it (permission denied)")
+	says("if the etcd refuses", "cannot compact etcd's history (permission denied)")
 	witness.refuses = nil
 	says("with compact on", "")
 	if n := strings.Count(log.String(), "keeps growing"); n != 1 {

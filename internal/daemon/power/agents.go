@@ -55,7 +55,7 @@ func newAgent(a config.Agent, peer string) *agent.Agent {
 }
 
 // errNoAgent is returned if no fence agent is configured for a node.
-var errNoAgent = errors.New("no agent block applies to this node")
+var errNoAgent = errors.New("no fence agent is configured for the node that has to be switched off")
 
 // Shoot switches a peer off, beside the loop. It tries the agents in turn until one confirms that the peer is off.
 func (f Agents) Shoot(a node.ShootPeer) {
@@ -79,7 +79,8 @@ func (f Agents) AskPower(peer string) {
 		off := slices.ContainsFunc(agents, func(one *agent.Agent) bool {
 			state, err := one.Status(f.bg.Ctx)
 			if err != nil {
-				f.bg.Limited.Warn("a fence agent cannot say whether a node is off", "node", peer, "agent", one.Program(), "err", err)
+				f.bg.Limited.Warn("a fence agent could not determine whether a node is powered off",
+					"node", peer, "agent", one.Program(), "err", err)
 			}
 			return state == agent.Off
 		})
@@ -94,7 +95,8 @@ func (f Agents) Check() {
 	agents := map[string][]*agent.Agent{}
 	for _, peer := range peers {
 		if agents[peer] = f.of(peer); len(agents[peer]) == 0 && len(s.Config.Fencing.Agents) > 0 {
-			f.bg.Log.Warn("no fence agent can switch this node off", "node", peer)
+			f.bg.Log.Warn("no fence agent is configured for one of the other nodes, so that node cannot be switched off",
+				"node", peer)
 		}
 	}
 	f.bg.Go(func() {
@@ -110,13 +112,13 @@ func (f Agents) check(ctx context.Context, peer string, agents []*agent.Agent) {
 		if err == nil {
 			var state agent.State
 			if state, err = one.Status(ctx); err == nil && state == agent.Off {
-				err = fmt.Errorf("its status is %v", state)
+				err = fmt.Errorf("the fence agent reports the node's power status as %v", state)
 			}
 		}
 		if err != nil {
 			f.bg.Log.Warn("a fence agent is unusable", "node", peer, "agent", one.Program(), "err", err)
 			continue
 		}
-		f.bg.Log.Info("a fence agent answers", "node", peer, "agent", one.Program())
+		f.bg.Log.Info("a fence agent was tested and is responding", "node", peer, "agent", one.Program())
 	}
 }

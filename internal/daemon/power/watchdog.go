@@ -34,7 +34,8 @@ func (w *Watchdog) Open(a node.OpenWatchdog) node.Event {
 		w.device = device
 		w.log.Info("watchdog open", "device", s.Config.Fencing.Watchdog.Device, "identity", device.Identity())
 		if device.NoWayOut() {
-			w.log.Warn("this watchdog cannot be stopped (nowayout): this machine is reset when solovip stops and is not started again in time")
+			w.log.Warn("this watchdog cannot be stopped (nowayout): if solovip is stopped and not started again within the " +
+				"watchdog's timeout, this machine will be reset")
 		}
 		if device.StopsOnClose() {
 			w.log.Warn("this watchdog stops when its device is closed: it resets this machine if solovip hangs, but not if solovip is killed")
@@ -58,7 +59,8 @@ func unfitWatchdog(stopsOnClose bool, cfg *config.Config) error {
 	if !stopsOnClose || len(cfg.Guards) == 0 {
 		return nil
 	}
-	return errors.New("it stops when solovip is killed, and the guarded services would go on: load its module with nowayout=1, or name another device")
+	return errors.New("this watchdog stops when solovip is killed, so the guarded services would keep running: " +
+		"load the watchdog's kernel module with nowayout=1, or configure a different device")
 }
 
 // Pet pets the watchdog. Only the loop calls it, so a loop that hangs stops petting.
@@ -87,10 +89,12 @@ func (w *Watchdog) Close(of *node.Node) {
 	switch {
 	case device == nil:
 	case !of.Clear() && device.StopsOnClose():
-		w.log.Error("solovip exits while a VIP or a guarded service may still be up, and this watchdog stops with solovip: nothing resets this machine")
+		w.log.Error("solovip is exiting while a VIP or a guarded service may still be up. " +
+			"This watchdog stops when solovip exits, so it will not reset this machine")
 		_ = device.Close() // it stops either way
 	case !of.Clear():
-		w.log.Error("solovip exits while a VIP or a guarded service may still be up: the watchdog is left running", "timeout", device.Timeout())
+		w.log.Error("solovip is exiting while a VIP or a guarded service may still be up: the watchdog is left running, "+
+			"and will reset this machine unless solovip is started again in time", "timeout", device.Timeout())
 		if err := device.Close(); err != nil {
 			w.log.Error("closing the watchdog failed", "err", err)
 		}

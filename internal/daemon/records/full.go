@@ -21,7 +21,7 @@ func (rec *Records) noteRoom() {
 // tellLedger tells the node the result of the ledger's last write, or else that the next one will find no room.
 func (rec *Records) tellLedger(err error) {
 	if err == nil && rec.full.Load() {
-		err = fmt.Errorf("the disk of %s is full", rec.dir)
+		err = fmt.Errorf("the disk that holds %s is full", rec.dir)
 	}
 	rec.bg.Post(node.FencingWritten{Err: err})
 }

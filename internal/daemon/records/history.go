@@ -22,7 +22,8 @@ func (rec *Records) openHistory() map[string]status.Event {
 	rec.history = history.New(rec.dir)
 	holders, err := background.Within(historyAnswers, func() (map[string]status.Event, error) { return history.Holders(rec.dir) })
 	if err != nil {
-		rec.bg.Log.Warn("the event history file cannot be read: the current holders may get a second entry", "err", err)
+		rec.bg.Log.Warn("the event history file cannot be read, so the history may get a duplicate entry for the current holder "+
+			"of each VIP", "err", err)
 	}
 	for claim, e := range holders {
 		e.At = boottime.Now().Add(time.Until(e.Time))
@@ -60,7 +61,7 @@ func (rec *Records) Note(events ...status.Event) {
 func (rec *Records) historyWritten(err error) {
 	switch failed := err != nil; {
 	case failed && rec.forgetful.CompareAndSwap(false, true):
-		rec.bg.Log.Error("the event history file cannot be written: events wait in memory", "err", err)
+		rec.bg.Log.Error("the event history file cannot be written: new events are kept in memory for now", "err", err)
 	case !failed && rec.forgetful.CompareAndSwap(true, false):
 		rec.bg.Log.Info("the event history file can be written again")
 	}

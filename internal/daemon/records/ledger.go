@@ -36,13 +36,15 @@ func LedgerDir(stateDir string) string { return filepath.Join(stateDir, "ledger"
 func (rec *Records) openLedger() []fencing.Record {
 	boot, err := boottime.ID()
 	if err != nil {
-		rec.bg.Log.Error("the boot ID cannot be read: fencings of earlier starts count as from another boot", "err", err)
+		rec.bg.Log.Error("the kernel's boot ID cannot be read, so all earlier entries of the fencing history are treated as if "+
+			"the host had rebooted since", "err", err)
 	}
 	rec.boot = boot
 	dir := LedgerDir(rec.dir)
 	history, err := background.Within(background.DiskAnswers, func() (*ledger.History, error) { return ledger.Read(dir) })
 	if err != nil {
-		rec.bg.Log.Error("the fencing history cannot be read: whether this node was fenced is not known", "err", err)
+		rec.bg.Log.Error("the fencing history cannot be read, so solovip cannot tell whether this node was fenced before this "+
+			"start", "err", err)
 		history = &ledger.History{}
 	}
 	for _, damage := range history.Damaged {

@@ -19,7 +19,8 @@ func (r *Recovery) Leave(now time.Time, kept map[string]node.Kept, left *runstat
 		return err
 	}
 	if err := guard.Linger(r.runDir); err != nil {
-		r.bg.Log.Warn("a guarded service that writes to its standard output may get SIGPIPE", "err", err)
+		r.bg.Log.Warn("cannot keep the output pipes of the guarded services open during the live upgrade: "+
+			"a service that writes to its standard output may get SIGPIPE", "err", err)
 	}
 	r.bg.Log.Info("the VIPs and guarded services stay up for the next solovip process on this host", "claims", slices.Sorted(maps.Keys(kept)))
 	return nil

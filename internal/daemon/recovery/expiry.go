@@ -32,7 +32,8 @@ func (r *Recovery) WatchLeft(ctx context.Context) (end func()) {
 			killing.RLock()
 			defer killing.RUnlock()
 			if starting.Err() == nil {
-				r.bg.Log.Error("the live upgrade takes longer than the permission lasts: killing the guarded services", "claim", name)
+				r.bg.Log.Error("this node's permission expired before the live upgrade had finished: killing the guarded services",
+					"claim", name)
 				r.killExpired(ctx, guards)
 			}
 		})

@@ -84,7 +84,8 @@ func (r *Recovery) stopOthers(ctx context.Context) {
 			defer mu.Unlock()
 			r.alive = slices.DeleteFunc(r.alive, func(g string) bool { return err == nil && slices.Contains(set.GuardNames(), g) })
 			if err != nil {
-				r.bg.Log.Error("solovip cannot verify that the guarded services of the previous run have stopped: the VIP is not released, and they are killed again", "claim", name, "err", err)
+				r.bg.Log.Error("solovip cannot verify that the guarded services of the previous run have stopped: "+
+					"it will try again to kill them, and will not release the VIP until they have stopped", "claim", name, "err", err)
 				r.found.Unstopped = append(r.found.Unstopped, name)
 				r.Strays = append(r.Strays, name)
 			}

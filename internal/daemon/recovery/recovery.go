@@ -57,7 +57,8 @@ func (r *Recovery) Begin(ctx context.Context) error {
 		return err
 	}
 	if r.Left, err = r.host.Run.Take(); err != nil {
-		r.bg.Log.Error("what the previous run left in place cannot be adopted", "err", err)
+		r.bg.Log.Error("cannot adopt the VIPs and guarded services that the previous solovip process left in place for the live "+
+			"upgrade", "err", err)
 		r.Left = nil
 	}
 	r.found.Left = r.Left
@@ -73,7 +74,8 @@ func (r *Recovery) open(ctx context.Context) error {
 	err := r.host.Open()
 	damaged := err == nil && r.host.Run.Damage != nil
 	if damaged {
-		r.bg.Log.Error("the record of the previous run is unreadable: removing everything that the configuration names", "err", r.host.Run.Damage)
+		r.bg.Log.Error("the state file of solovip's previous run is unreadable: to be safe, removing all configured VIPs, "+
+			"routes and rules, and stopping the guarded services", "err", r.host.Run.Damage)
 	}
 	if damaged || format.Refused(err) {
 		r.killGuards(ctx, nil, func(g *guard.Guard) bool { return !g.Always() })
@@ -99,7 +101,8 @@ func (r *Recovery) Assume() error {
 		r.host.Run.Data.Claims[name] = c
 	}
 	if err := r.host.Run.Write(); err != nil {
-		r.bg.Log.Error("the file in the run directory cannot be written: after a crash, the next daemon would not know what to clean up", "err", err)
+		r.bg.Log.Error("solovip's state file in the run directory cannot be written: after a crash, "+
+			"the next solovip process would not know what to clean up", "err", err)
 	}
 	return nil
 }
@@ -138,7 +141,7 @@ func (r *Recovery) CleanUp(ctx context.Context) error {
 		c := r.host.Run.Data.Claims[name]
 		if c.Gated {
 			if err := r.host.LockGate(); err != nil {
-				return fmt.Errorf("clean up what the previous run left of %s: %w", name, err)
+				return fmt.Errorf("resource group %s: clean up after solovip's previous run: %w", name, err)
 			}
 		}
 		on, err := r.anyThere(c, listed)
@@ -149,7 +152,7 @@ func (r *Recovery) CleanUp(ctx context.Context) error {
 			err = r.host.Gate.Unguard(executor.Gated(c.Addresses))
 		}
 		if err != nil {
-			return fmt.Errorf("clean up what the previous run left of %s: %w", name, err)
+			return fmt.Errorf("resource group %s: clean up after solovip's previous run: %w", name, err)
 		}
 		if on {
 			r.found.On = append(r.found.On, name)
@@ -210,7 +213,7 @@ func (r *Recovery) Sweep(ctx context.Context) error {
 		r.host.Routing.Sweep(name, s.Claims[name].Extras)
 		off, err := r.host.Placer.Drop(name, s.Claims[name].Addresses)
 		if err != nil {
-			return fmt.Errorf("resource group %s: cleaning up what the previous run left: %w", name, err)
+			return fmt.Errorf("resource group %s: clean up after solovip's previous run: %w", name, err)
 		}
 		if err := r.host.Unguard(off); err != nil {
 			return fmt.Errorf("resource group %s: %w", name, err)

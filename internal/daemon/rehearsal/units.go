@@ -84,16 +84,16 @@ func (t *unitTest) check(ctx context.Context, p *plan) node.Rehearsed {
 	}
 	states, err := t.ask(ctx, slices.Sorted(maps.Keys(p.units)))
 	if err != nil {
-		return failed("systemctl status", fmt.Errorf("systemd cannot be asked about its guarded units (%w)", err))
+		return failed("systemctl status", fmt.Errorf("systemd cannot be queried about the guarded units (%w)", err))
 	}
 	t.states = states
 	for _, u := range states {
 		word := shellword.Quote(u.name)
 		if u.code() == readiness.UnitMasked {
-			return failed("systemctl unmask "+word, fmt.Errorf("its guarded unit %s is masked", u.name))
+			return failed("systemctl unmask "+word, fmt.Errorf("this node's guarded unit %s is masked", u.name))
 		}
 		if u.code() == readiness.UnitNotLoaded {
-			return failed("systemctl status "+word, fmt.Errorf("systemd cannot load its guarded unit %s (%s)", u.name, u.load))
+			return failed("systemctl status "+word, fmt.Errorf("systemd cannot load the guarded unit %s (%s)", u.name, u.load))
 		}
 	}
 	return node.Rehearsed{Check: arbiter.CheckUnits}
@@ -123,7 +123,7 @@ func (t *unitTest) postChange(p *plan, code readiness.Code, before map[string]st
 
 // loadStates asks systemd about the units.
 func loadStates(ctx context.Context, units []string) ([]unitState, error) {
-	ctx, cancel := wait.Limit{Name: "the time to ask systemd", Time: node.RehearseEvery}.Within(ctx)
+	ctx, cancel := wait.Limit{Name: "the time limit for querying systemd", Time: node.RehearseEvery}.Within(ctx)
 	defer cancel()
 	systemd, err := guarding.SystemdUnits(ctx)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/wait"
 )
 
@@ -55,7 +56,7 @@ func (m *member) watch(ctx context.Context, atLeast time.Duration) halt {
 	ctx, cancel := context.WithTimeout(ctx, nodeLimit)
 	defer cancel()
 	look := "on " + m.name + ": solovip status"
-	awaited := "it has not finished the reload"
+	awaited := "the reload has not finished"
 	var loadedAt time.Time
 	for more := true; more; more = wait.Pause(ctx, lookEvery) {
 		p, err := m.Progress(ctx, m.plan.ID)
@@ -67,7 +68,7 @@ func (m *member) watch(ctx context.Context, atLeast time.Duration) halt {
 			continue
 		case p.Stage == NotOrdered, p.Stage == Refused:
 			m.state = control.NotReloaded
-			return halt{why: m.name + " has not loaded its files", next: look + "; " + again}
+			return halt{why: m.name + " has not loaded its configuration files", next: look + "; " + again}
 		case p.Stage != Loaded:
 			return halt{why: m.name + " was restarted, or another `solovip reload --all` is running", next: look + "; " + again}
 		case loadedAt.IsZero():
@@ -85,5 +86,6 @@ func (m *member) watch(ctx context.Context, atLeast time.Duration) halt {
 			return halt{}
 		}
 	}
-	return halt{why: fmt.Sprintf("%s has not been confirmed healthy after %v: %s", m.name, nodeLimit, awaited), next: look}
+	why := fmt.Sprintf("%s has not been confirmed healthy after %s: %s", m.name, quote.Duration(nodeLimit), awaited)
+	return halt{why: why, next: look}
 }

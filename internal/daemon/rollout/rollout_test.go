@@ -96,7 +96,7 @@ func TestWhereARunStops(t *testing.T) {
 			p.backup.plan.Outcome.Hopeless = map[string]string{"VI_1": "masked"}
 			p.holder.plan.Outcome.Hopeless = map[string]string{"VI_2": "masked"}
 		}},
-		"one that helps none": {none, "no node would serve", func(p *pair) {
+		"one that helps none": {none, "no node would be able to serve", func(p *pair) {
 			p.backup.plan.Outcome.Hopeless = map[string]string{"VI_1": "no unit"}
 			p.holder.plan.Outcome.Hopeless = map[string]string{"VI_1": "no unit"}
 		}},

@@ -69,14 +69,14 @@ func planAll(ctx context.Context, nodes map[string]Node) []*member {
 }
 
 const (
-	byHand = "run `solovip reload` on each node, the holder last"
+	byHand = "run `solovip reload` on each node, ending with the holder"
 	again  = "then: solovip reload --all"
 )
 
 func absence(members []*member) halt {
 	for _, m := range members {
 		if m.err != nil {
-			return halt{why: m.name + " did not return a preview: " + m.err.Error(), next: byHand}
+			return halt{why: m.name + " did not return a preview of the reload: " + m.err.Error(), next: byHand}
 		}
 	}
 	return halt{}
@@ -85,14 +85,15 @@ func absence(members []*member) halt {
 func refusal(members []*member) halt {
 	for _, m := range members {
 		if m.plan.Refusal != "" {
-			return halt{why: m.name + " rejects its files: " + m.plan.Refusal, next: "on " + m.name + ": " + m.plan.Remedy}
+			why := m.name + " rejects its configuration files: " + m.plan.Refusal
+			return halt{why: why, next: "on " + m.name + ": " + m.plan.Remedy}
 		}
 	}
 	return halt{}
 }
 
 func flaw(members []*member) halt {
-	const next = "correct the files or the hosts, " + again + "; to load them as they are, " + byHand
+	const next = "correct the files or fix the problem on the host, " + again + "; to load the files anyway, " + byHand
 	for _, m := range members {
 		if flaws := m.plan.Outcome.Flaws; len(flaws) > 0 {
 			return halt{why: "the change would cause a problem on " + m.name + ": " + flaws[0], next: next}
@@ -104,7 +105,7 @@ func flaw(members []*member) halt {
 	hopeless := members[0].plan.Outcome.Hopeless
 	for _, claim := range slices.Sorted(maps.Keys(hopeless)) {
 		if !slices.ContainsFunc(members, func(m *member) bool { return m.plan.Outcome.Hopeless[claim] == "" }) {
-			return halt{why: "no node would serve: " + hopeless[claim], next: next}
+			return halt{why: "after the change, no node would be able to serve clients: " + hopeless[claim], next: next}
 		}
 	}
 	return halt{}
@@ -144,7 +145,7 @@ func difference(members []*member) halt {
 		return halt{}
 	}
 	return halt{
-		why:  "the nodes' configurations would differ: see the \"peer\" lines of " + members[0].name,
+		why:  "the nodes' configurations would differ: see the \"peer\" lines in the preview for " + members[0].name,
 		next: "make the same change on each node, " + again + "; if they are meant to differ, " + byHand,
 	}
 }

@@ -62,7 +62,7 @@ type Claim = restart.Claim
 func Open(dir string) (*State, error) {
 	boot, err := boottime.ID()
 	if err != nil {
-		return nil, fmt.Errorf("read the run state: %w", err)
+		return nil, fmt.Errorf("read solovip's state file in the run directory: %w", err)
 	}
 	if err := guard.CheckFormats(dir); err != nil {
 		return nil, member.NewerError{Err: err}
@@ -76,7 +76,8 @@ func Open(dir string) (*State, error) {
 		return nil, member.NewerError{Err: fmt.Errorf("read %s: %w", r.path, err)}
 	case err != nil:
 		aside, asideErr := durable.SetAside(r.path)
-		r.Damage = errors.Join(fmt.Errorf("the run state is damaged, and kept as %s: %w", cmp.Or(aside, r.path), err), asideErr)
+		r.Damage = errors.Join(fmt.Errorf("solovip's state file in the run directory is damaged, and was kept as %s: %w",
+			cmp.Or(aside, r.path), err), asideErr)
 	case old.Boot == boot:
 		r.Data = *old
 		if format.HasUnknown[Data](text) {
@@ -100,7 +101,7 @@ func readRunData(path string) (*Data, []byte, error) {
 		return nil, nil, err
 	}
 	if data.Boot == "" || data.Claims == nil {
-		return nil, nil, errors.New("the file has no boot ID or no resource groups")
+		return nil, nil, errors.New("the file is incomplete: the boot ID or the list of resource groups is missing")
 	}
 	return &data, text, nil
 }
@@ -177,7 +178,7 @@ func (r *State) Write() error {
 	defer func(begin time.Time) { r.rested = begin.Add(10 * time.Since(begin)) }(time.Now())
 	text, err := r.encode()
 	if err != nil {
-		return fmt.Errorf("encode the run state: %w", err)
+		return fmt.Errorf("encode solovip's state file for the run directory: %w", err)
 	}
 	if r.foreign != nil {
 		text = format.Keep[Data](r.foreign, text)
@@ -188,7 +189,8 @@ func (r *State) Write() error {
 		err = durable.Replace(r.path, text, 0o600) // now there is room
 	}
 	if err != nil {
-		return fmt.Errorf("write the run state: %w: without it a crash would leave addresses behind", err)
+		return fmt.Errorf("cannot write solovip's state file in the run directory, "+
+			"which is needed to remove the VIPs after a crash: %w", err)
 	}
 	r.stale = false
 	return nil
@@ -205,7 +207,7 @@ func (r *State) SetAddresses(name string, addrs []holding.Address) error {
 	r.Data.Claims[name] = c
 	if err := r.Write(); err != nil {
 		r.Data.Claims[name] = before
-		return fmt.Errorf("note the addresses of resource group %s: %w", name, err)
+		return fmt.Errorf("record the VIPs of resource group %s: %w", name, err)
 	}
 	return nil
 }

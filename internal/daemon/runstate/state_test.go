@@ -223,7 +223,8 @@ func TestNewerStateIsRefused(t *testing.T) {
 	const newer = `{"format":99,"incarnation":"later"}`
 	for _, name := range []string{"claims.json", "guard-web.json"} {
 		dir, text := conftest.FileWith(t, name, newer)
-		if _, err := Open(dir); !errors.Is(err, member.ErrConfig) || !strings.Contains(err.Error(), name+": it has format 99") || text() != newer {
+		if _, err := Open(dir); !errors.Is(err, member.ErrConfig) || !strings.Contains(err.Error(), name+": the data has format 99") ||
+			text() != newer {
 			t.Errorf("%s: %v; it has %s", name, err, text())
 		}
 	}

@@ -113,14 +113,16 @@ func (k *Keeper) write() {
 	if k.closed {
 		return
 	}
-	const text = "# solovip is stopping, and needs this time. It removes this file afterwards.\n[Service]\nTimeoutStopSec=%dms\n"
+	const text = "# solovip has extended its stop timeout for the current shutdown, " +
+		"and removes this file afterwards.\n[Service]\nTimeoutStopSec=%dms\n"
 	limit := k.until.Sub(k.began) + signalDelay
 	err := os.MkdirAll(filepath.Dir(k.file), 0o755)
 	if err == nil {
 		err = durable.Replace(k.file, fmt.Appendf(nil, text, limit.Milliseconds()), 0o644)
 	}
 	if err != nil {
-		k.log.Warn("the time for this stop cannot be saved: if systemd is reloaded now, it will kill solovip", "err", err)
+		k.log.Warn("cannot write the systemd drop-in that extends TimeoutStopSec= for this shutdown: "+
+			"if systemd is reloaded now, it will kill solovip", "err", err)
 	}
 	k.send(Extend(max(time.Until(k.until), 0)))
 }
@@ -141,7 +143,8 @@ func (k *Keeper) remove() {
 	if err == nil {
 		_ = os.Remove(filepath.Dir(k.file)) // it stays if it has other drop-ins
 	} else if !errors.Is(err, fs.ErrNotExist) {
-		k.log.Warn("the drop-in of the last stop cannot be removed: remove it, and run systemctl daemon-reload", "err", err)
+		k.log.Warn("cannot remove the systemd drop-in that extended TimeoutStopSec= for solovip's last shutdown: "+
+			"remove the file, and run systemctl daemon-reload", "err", err)
 	}
 }
 
@@ -157,7 +160,8 @@ func (k *Keeper) Restore(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, reloadLimit)
 		defer cancel()
 		if err := k.unload(ctx); err != nil {
-			k.log.Warn("systemd may still use the TimeoutStopSec= of the last stop: run systemctl daemon-reload", "err", err)
+			k.log.Warn("systemd may still be using the temporary TimeoutStopSec= from solovip's last shutdown: "+
+				"run systemctl daemon-reload", "err", err)
 		}
 	}()
 }
@@ -171,13 +175,14 @@ func (k *Keeper) unload(ctx context.Context) error {
 	defer systemd.Close()
 	property, err := systemd.GetUnitPropertyContext(ctx, k.unit, "DropInPaths")
 	if err != nil {
-		return fmt.Errorf("ask for the drop-ins of %s: %w", k.unit, err)
+		return fmt.Errorf("query systemd for the drop-ins of %s: %w", k.unit, err)
 	}
 	loaded, _ := property.Value.Value().([]string) // systemd's interface fixes the type
 	if !slices.Contains(loaded, k.file) {
 		return nil
 	}
-	k.log.Info("reloading systemd, which still uses the TimeoutStopSec= of the last stop", "unit", k.unit)
+	k.log.Info("reloading systemd, because it is still using the temporary TimeoutStopSec= from solovip's last shutdown",
+		"unit", k.unit)
 	if err := systemd.ReloadContext(ctx); err != nil {
 		return fmt.Errorf("reload systemd: %w", err)
 	}

@@ -55,7 +55,7 @@ func (tr *Trackers) provesNothing(run healthcheck.Run) string {
 	case run.OnHolder && check.NoAccept:
 		return "no_accept or vrrp_strict drops packets to the VIP"
 	case run.OnHolder && tr.translations.concern(check.Endpoint.Address):
-		return "NAT may send clients to a different place than this node's own request"
+		return "a NAT rule may apply to the VIP, so a request from this node might not reach the same server as a client's"
 	case run.OnHolder:
 		return ""
 	}

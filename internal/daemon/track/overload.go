@@ -45,7 +45,8 @@ func (w *overloadWatch) servesClients(bg *background.Group, run healthcheck.Run,
 	}
 	flow, err := w.meter.Sample(run.Held.Addresses())
 	if err != nil {
-		bg.Log.Debug("cannot tell whether data flows to the clients", "guard", run.Check.Name, "error", err)
+		bg.Log.Debug("cannot measure whether the service is still sending data to clients of the VIP",
+			"guard", run.Check.Name, "error", err)
 	}
 	return w.answered.Swap(false) || flow >= needed
 }

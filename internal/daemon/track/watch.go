@@ -65,7 +65,8 @@ func (tr *Trackers) watchProcesses(ctx context.Context, t settings.Tracker, up, 
 		}
 		switch {
 		case err != nil:
-			tr.bg.Limited.Warn("the processes cannot be counted: the last count stays valid", "process", t.Name, "err", err)
+			tr.bg.Limited.Warn("a tracked process cannot be checked, because the running processes cannot be counted: "+
+				"its last result stays valid", "process", t.Name, "err", err)
 		case known && is == up:
 			since = time.Time{}
 		case known && since.IsZero() && delay > 0:
@@ -151,7 +152,8 @@ func (h *hysteresis) result(ok bool) (up, changed bool) {
 // watchStatic reports whether everything that a track_group tracks is present.
 func (tr *Trackers) watchStatic(ctx context.Context, t settings.Tracker) {
 	tr.host.Routing.Follow(ctx, t.Name, func(whole bool) {
-		tr.bg.Log.Info("a track_group has a new state: whole says whether all its static addresses, routes and rules are present", "group", t.Name, "whole", whole)
+		tr.bg.Log.Info("a track_group has a new state (whole=true means that all its static addresses, "+
+			"routes and rules are present)", "group", t.Name, "whole", whole)
 		tr.bg.Post(node.Tracked{Tracker: t.Tracker, Value: node.Up(whole)})
 	})
 }

@@ -90,7 +90,7 @@ func (t *trial) tryHealth(ctx context.Context) {
 		case c.mayBeStopped && result.Failure.Cause != healthcheck.WrongAnswer:
 			t.effect(name + " is NOT TESTED, because its service is not running yet")
 		case failedBefore, t.claims[c.claim].Down:
-			t.effect(fails + ", but the service is down already")
+			t.effect(fails + ", but the service was already down before this change")
 		default:
 			t.flaw(flaw{c.claim, c.harm, fails})
 		}
@@ -102,7 +102,8 @@ func (t *trial) noteTrackers() {
 	for _, idle := range t.Next.Config.IdleChecks {
 		same := func(old config.IdleCheck) bool { return old.Kind == idle.Kind && old.Name == idle.Name }
 		if !slices.ContainsFunc(t.Running.Config.IdleChecks, same) {
-			t.flaw(flaw{text: fmt.Sprintf("%s %s %s, so its failure would move no VIP", idle.Kind, idle.Name, idle.Why)})
+			t.flaw(flaw{text: fmt.Sprintf("%s %s %s, so a failure of this check would not move any VIP",
+				idle.Kind, idle.Name, idle.Why)})
 		}
 	}
 	before := map[node.Tracker]settings.Tracker{}

@@ -109,12 +109,12 @@ func (t *trial) noteHolders() {
 		case t.harms[c.Name] == letsGo && !t.isRelieved(c):
 			t.loss("this node releases " + c.Name + ", and " + t.successor(c))
 		case t.isReleased(c.Name) && t.isRelieved(c):
-			t.effect("this node releases " + c.Name + " for the change, and " + t.successor(c))
+			t.effect("this node releases " + c.Name + " to apply the change, and " + t.successor(c))
 		case t.isReleased(c.Name) && c.Down: // the VIP comes back by itself, and nothing may hold up the correction of an outage
-			t.effect("this node releases " + c.Name + " for the change, and takes it again")
+			t.effect("this node releases " + c.Name + " to apply the change, and then takes it again")
 		case t.isReleased(c.Name):
-			t.loss("this node releases " + c.Name + " for the change, and no node serves it for a few seconds, until this node takes " +
-				"it again")
+			t.loss("this node releases " + c.Name + " to apply the change, and no node serves it for a few seconds, " +
+				"until this node takes it again")
 		case t.harms[c.Name] == handsOver && t.isRelieved(c):
 			t.effect("this node gives up " + c.Name + " because of the failed check, and " + t.successor(c))
 		}
@@ -133,7 +133,7 @@ func (t *trial) successor(c standing.Claim) string {
 	case t.isRelieved(c):
 		return c.Failover.Taker.Name + " takes over"
 	case c.Failover.Led:
-		return "NO OTHER NODE SERVES IT, because none is the leader"
+		return "NO OTHER NODE SERVES IT, because the VIP follows the service's leader, and no other node is the leader"
 	}
 	return "NO OTHER NODE SERVES IT: " + c.Failover.Why
 }

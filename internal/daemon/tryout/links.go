@@ -73,7 +73,7 @@ func (h hostLinks) lacks(in config.Instance) (causes []string) {
 		}
 	}
 	if source := sourceOf(in); source.IsValid() && !slices.Contains(h.addresses, source) {
-		causes = append(causes, fmt.Sprintf("its advert source %v is not an address of this host", source))
+		causes = append(causes, fmt.Sprintf("the source address of its adverts, %v, is not an address of this host", source))
 	}
 	return causes
 }

@@ -136,7 +136,7 @@ func (t *trial) noteServices() {
 			t.serviceLoss(old.Protects, stops+", and its new start command cannot be tested in advance")
 		case !t.isReleased(old.Protects):
 		case !t.isRelieved(t.claims[old.Protects]):
-			t.serviceLoss(old.Protects, stops+" for the change, and no other node serves meanwhile")
+			t.serviceLoss(old.Protects, stops+" to apply the change, and no other node serves clients in the meantime")
 		default:
 			t.effect("this node " + verb + serviceName(old) + " when it releases " + old.Protects)
 		}

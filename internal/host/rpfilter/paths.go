@@ -38,7 +38,8 @@ func Main(six bool) ([]netlink.Route, error) {
 	case err != nil:
 		return nil, fmt.Errorf("list routes: %w", err)
 	case len(all) > MostRoutes:
-		return nil, fmt.Errorf("the host has more than %d routes", MostRoutes)
+		return nil, fmt.Errorf("this host's main routing table has more than %d routes, which is too many for solovip to copy",
+			MostRoutes)
 	}
 	return all, nil
 }
