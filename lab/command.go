@@ -43,9 +43,10 @@ func listCommand() *cli.Command {
 		Name:  "list",
 		Usage: "list the scenarios",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "json", Usage: "print them in full, as JSON"},
-			&cli.BoolFlag{Name: "everyday", Usage: "list the everyday faults instead"},
-			&cli.StringFlag{Name: "text", Usage: "print the scenario `NAME` as a file"},
+			&cli.BoolFlag{Name: "json", Usage: "print the full definition of each scenario, as JSON"},
+			&cli.BoolFlag{Name: "everyday", Usage: "list the scenarios with everyday faults, " +
+				"such as reboots and dead ports, instead"},
+			&cli.StringFlag{Name: "text", Usage: "print the scenario `NAME` in the format of a scenario file"},
 		},
 		Action: func(c *cli.Context) error {
 			if name := c.String("text"); name != "" {
@@ -78,25 +79,27 @@ func runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "all", Usage: "run every scenario"},
 			&cli.BoolFlag{Name: "everyday", Usage: "run the everyday faults three times on keepalived, lease, quorum and bucket, and " +
 				"print how many seconds of outage each causes; needs root"},
-			&cli.StringFlag{Name: "match", Usage: "run those whose names match the regular expression `RE`"},
+			&cli.StringFlag{Name: "match", Usage: "run the scenarios whose names match the regular expression `RE`"},
 			&cli.DurationFlag{Name: "soak", Usage: "run scenarios with random faults, for a total of `TIME` on each system"},
-			&cli.StringSliceFlag{Name: "system", Usage: "the `MODE` to test: lease, quorum, veto, vrrp, bucket (a pair with a bucket) " +
-				"or keepalived; may be repeated (default: lease; with --all, --match or --soak: lease, quorum and bucket)"},
+			&cli.StringSliceFlag{Name: "system", Usage: "the `MODE` to test: lease, quorum, veto, vrrp, bucket (two nodes and an " +
+				"object store) or keepalived; may be repeated (default: lease; with --all, --match or --soak: lease, " +
+				"quorum and bucket)"},
 			&cli.BoolFlag{Name: "compare", Usage: "print one table with all systems side by side, for the scenarios that apply to all " +
 				"of them"},
 			&cli.BoolFlag{Name: "keepalived", Usage: "test keepalived too"},
-			&cli.IntFlag{Name: "repeat", Value: 1, Usage: "run each `N` times"},
-			&cli.Float64Flag{Name: "ratio", Usage: "fail when the first system's median failover is more than `X` times another one's"},
+			&cli.IntFlag{Name: "repeat", Value: 1, Usage: "run each scenario `N` times"},
+			&cli.Float64Flag{Name: "ratio", Usage: "fail if the median failover time of the first --system is more than `X` times " +
+				"that of any other system"},
 			&cli.DurationFlag{Name: "window", Usage: "the `TIME` for which open-ended faults last, such as a stopped witness"},
 			&cli.Uint64Flag{Name: "seed", Usage: "the random seed `N`, to repeat a run", DefaultText: "random"},
 			&cli.IntFlag{Name: "jobs", Value: runsEach * runtime.NumCPU(), Usage: "run `N` scenarios at the same time, except those " +
 				"that are sensitive to timing"},
 			&cli.BoolFlag{Name: "keep", Usage: "leave each test network running, with its configurations, logs and history in a " +
 				"directory, and print how to enter and remove it"},
-			&cli.BoolFlag{Name: "brief", Usage: "print only the verdict of each run that passed"},
+			&cli.BoolFlag{Name: "brief", Usage: "for runs that pass, print only the verdict"},
 			&cli.BoolFlag{Name: "json", Usage: "print everything as JSON; progress goes to stderr"},
-			&cli.StringFlag{Name: "html", Usage: "write a page with timelines and the comparison to `FILE`"},
-			&cli.StringFlag{Name: "binary", Usage: "test the solovip at `PATH` instead of this one"},
+			&cli.StringFlag{Name: "html", Usage: "write an HTML report with timelines and a comparison of the systems to `FILE`"},
+			&cli.StringFlag{Name: "binary", Usage: "test the solovip binary at `PATH` instead of this one"},
 			pageFlag(),
 			&cli.BoolFlag{Name: "machine", Usage: "run each scenario in its own virtual machine, as is always done for scenarios that " +
 				"change the clock; needs qemu, but no namespaces"},
@@ -182,7 +185,7 @@ func helperCommands() []*cli.Command {
 	for _, name := range netns.Helpers() {
 		commands = append(commands, &cli.Command{
 			Name:            name,
-			Usage:           "for the lab's own use",
+			Usage:           "used internally by solovip lab",
 			Hidden:          true,
 			SkipFlagParsing: true,
 			Action: func(c *cli.Context) error {

@@ -69,18 +69,18 @@ func TestRunRefusesWhatItDoesNotKnow(t *testing.T) {
 	}{
 		{nil, "name a scenario"},
 		{[]string{"power-of"}, `did you mean "power-off"?`},
-		{[]string{"witness"}, "there are: "},
+		{[]string{"witness"}, "the available scenarios are: "},
 		{[]string{"./no.scenario"}, "no.scenario: no such file"},
 		{[]string{"testdata/mistyped.scenario"}, `testdata/mistyped.scenario:6:5: "powr-off" is not a step`},
 		{[]string{"--system", "heartbeat", "power-off"}, "lease, quorum, bucket, veto, vrrp, keepalived"},
 		{[]string{"--repeat", "0", "power-off"}, "at least 1"},
-		{[]string{"--html", "/nowhere/page.html", "power-off"}, "write the page /nowhere/page.html"},
-		{[]string{"--keepalived", "handover"}, "handover cannot be played on keepalived, because it has no expectations for that " +
-			"system (use --system with: lease, quorum, bucket, veto)"},
-		{[]string{"--keep", "clock-step"}, "clock-step runs in its own virtual machine, which ends with the run: leave out --keep"},
+		{[]string{"--html", "/nowhere/page.html", "power-off"}, "write the HTML report /nowhere/page.html"},
+		{[]string{"--keepalived", "handover"}, "scenario handover cannot run on keepalived, because it has no expect section for that " +
+			"system; set --system to one of: lease, quorum, bucket, veto"},
+		{[]string{"--keep", "clock-step"}, "--keep cannot be used with clock-step, because this scenario runs in a virtual machine"},
 		{[]string{"--match", "("}, "--match: error parsing regexp"},
 		{[]string{"--match", "^no-such"}, `no scenario matches "^no-such"`},
-		{[]string{"--match", "^handover$", "--system", "keepalived"}, "none of these scenarios applies to these systems"},
+		{[]string{"--match", "^handover$", "--system", "keepalived"}, "none of the selected scenarios can run on the selected systems"},
 	}
 	for _, tt := range tests {
 		err := command(io.Discard).Run(append([]string{"solovip", "lab", "run"}, tt.args...))
@@ -209,7 +209,7 @@ func TestKeepLeavesTheNetwork(t *testing.T) {
 		if host, command, ok := strings.Cut(strings.TrimSpace(line), " "); ok && host == "n2" {
 			enter = strings.TrimSpace(command)
 		}
-		if command, ok := strings.CutPrefix(line, "Remove all of it: "); ok {
+		if command, ok := strings.CutPrefix(line, "To stop this test network and delete its files: "); ok {
 			remove = strings.TrimSpace(command)
 		}
 	}

@@ -19,10 +19,10 @@ func demoCommand() *cli.Command {
 	return &cli.Command{
 		Name: "demo",
 		Usage: "show in under a minute how solovip handles faults, including one that gives keepalived a split brain; exits with 1 if " +
-			"solovip has two holders",
+			"two solovip nodes hold the VIP at once",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "binary", Usage: "test the solovip at `PATH` instead of this one"},
-			&cli.IntFlag{Name: "jobs", Value: runtime.NumCPU(), Usage: "run `N` at the same time"},
+			&cli.StringFlag{Name: "binary", Usage: "test the solovip binary at `PATH` instead of this one"},
+			&cli.IntFlag{Name: "jobs", Value: runtime.NumCPU(), Usage: "run `N` scenarios at the same time"},
 			pageFlag(),
 		},
 		Action: Demo,

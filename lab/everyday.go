@@ -34,7 +34,7 @@ func everyday(c *cli.Context) error {
 		return nil
 	}
 	if os.Geteuid() != 0 {
-		return errors.New("--everyday needs root: keepalived runs no check script in the namespaces of an ordinary user")
+		return errors.New("--everyday needs root, because keepalived does not run check scripts in an unprivileged user namespace")
 	}
 	for flag, value := range map[string]string{
 		"system": "keepalived,lease,quorum,bucket", "repeat": "3", "brief": "true", "jobs": strconv.Itoa(everydayEach * runtime.NumCPU()),

@@ -78,7 +78,8 @@ func playInMachine(ctx context.Context, job netns.Job, progress func(verify.Mark
 	case last.Error != "":
 		return netns.Result{}, errors.New(last.Error)
 	case last.Result == nil:
-		return netns.Result{}, fmt.Errorf("the virtual machine returned no result: %w", cmp.Or(r.Err(), errors.New("it shut down cleanly")))
+		return netns.Result{}, fmt.Errorf("the virtual machine returned no result: %w",
+			cmp.Or(r.Err(), errors.New("the machine shut down without reporting an error")))
 	}
 	return *last.Result, nil
 }
@@ -126,10 +127,10 @@ func machineOf(job netns.Job) (vm.Machine, error) {
 func jobFile(job netns.Job) (string, error) {
 	f, err := os.CreateTemp("", "solovip-job-*.json")
 	if err != nil {
-		return "", fmt.Errorf("make a file for the machine's job: %w", err)
+		return "", fmt.Errorf("create a temporary file to pass the scenario to the virtual machine: %w", err)
 	}
 	if err := errors.Join(json.NewEncoder(f).Encode(job), f.Close()); err != nil {
-		return "", errors.Join(fmt.Errorf("write the machine's job: %w", err), os.Remove(f.Name()))
+		return "", errors.Join(fmt.Errorf("write the scenario file for the virtual machine: %w", err), os.Remove(f.Name()))
 	}
 	return f.Name(), nil
 }
@@ -159,15 +160,15 @@ const machineName = "in-machine"
 // machineCommand plays the job in a file, and prints its observations, one a line.
 func machineCommand() *cli.Command {
 	return &cli.Command{
-		Name: machineName, Usage: "for the lab's own use", ArgsUsage: "FILE", Hidden: true,
+		Name: machineName, Usage: "used internally by solovip lab", ArgsUsage: "FILE", Hidden: true,
 		Action: func(c *cli.Context) error {
 			text, err := os.ReadFile(c.Args().First())
 			if err != nil {
-				return fmt.Errorf("read the job: %w", err)
+				return fmt.Errorf("read the scenario inside the virtual machine: %w", err)
 			}
 			var job netns.Job
 			if err := json.Unmarshal(text, &job); err != nil {
-				return fmt.Errorf("read the job: %w", err)
+				return fmt.Errorf("read the scenario inside the virtual machine: %w", err)
 			}
 			tell := json.NewEncoder(c.App.Writer)
 			// If the reader is gone, this machine ends, too.

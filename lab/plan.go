@@ -44,9 +44,8 @@ func plan(c *cli.Context) (program, error) {
 		missing := slices.IndexFunc(systems, func(system scenario.System) bool { return !s.On(system) })
 		switch {
 		case missing >= 0 && named:
-			return program{}, fmt.Errorf("%s cannot be played on %s, because it has no expectations for that system (use --system "+
-				"with: %s)",
-				s.Name, systems[missing], systemNames(s.On))
+			return program{}, fmt.Errorf("scenario %s cannot run on %s, because it has no expect section for that system; "+
+				"set --system to one of: %s", s.Name, systems[missing], systemNames(s.On))
 		case missing >= 0 && c.Bool("compare"):
 			continue
 		}
@@ -60,12 +59,13 @@ func plan(c *cli.Context) (program, error) {
 		}
 	}
 	if len(p.runs) == 0 {
-		return program{}, errors.New("none of these scenarios applies to these systems")
+		return program{}, errors.New("none of the selected scenarios can run on the selected systems: choose a different --system")
 	}
 	for _, r := range p.runs {
 		r.machine = r.machine || c.Bool("machine")
 		if r.machine && c.Bool("keep") {
-			return program{}, fmt.Errorf("%s runs in its own virtual machine, which ends with the run: leave out --keep", r.Scenario)
+			return program{}, fmt.Errorf("--keep cannot be used with %s, "+
+				"because this scenario runs in a virtual machine that is removed after the run", r.Scenario)
 		}
 	}
 	return p, p.useBinary(c.String("binary"), c.Bool("keep"))
@@ -107,7 +107,7 @@ func choose(c *cli.Context, chosen []scenario.Scenario) ([]scenario.Scenario, er
 	case len(chosen) == 0 && match != "":
 		return nil, fmt.Errorf("no scenario matches %q (see: solovip lab list)", match)
 	case len(chosen) == 0:
-		return nil, errors.New("name a scenario (see: solovip lab list), or give --all, --match or --soak")
+		return nil, errors.New("name a scenario (see: solovip lab list), or use --all, --match or --soak")
 	}
 	return chosen, nil
 }
@@ -130,7 +130,7 @@ func find(name string) (scenario.Scenario, error) {
 		for _, s := range slices.Concat(scenario.Shipped(), scenario.Everyday()) {
 			have = append(have, s.Name)
 		}
-		remedy := "there are: " + strings.Join(have, ", ")
+		remedy := "the available scenarios are: " + strings.Join(have, ", ")
 		if near := nearest.Word(name, have); near != "" {
 			remedy = fmt.Sprintf("did you mean %q?", near)
 		}
@@ -155,7 +155,7 @@ func chooseSystems(names []string, named, keepalived bool) ([]scenario.System, e
 	for _, name := range names {
 		system := scenario.System(name)
 		if !slices.Contains(scenario.Systems(), system) {
-			return nil, fmt.Errorf("unknown system %q; there are: %s", name, systemNames(func(scenario.System) bool { return true }))
+			return nil, fmt.Errorf("unknown system %q; use one of: %s", name, systemNames(func(scenario.System) bool { return true }))
 		}
 		if !slices.Contains(systems, system) {
 			systems = append(systems, system)

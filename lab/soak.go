@@ -104,7 +104,8 @@ func random(seed uint64) scenario.Scenario {
 	}
 	name := randomPrefix + strconv.FormatUint(seed, 10)
 	indent := func(lines string) string { return strings.ReplaceAll("\n"+strings.TrimSpace(lines), "\n", "\n    ") }
-	s, err := scenario.Parse(name, fmt.Sprintf("scenario %s\ntext %d rounds of random faults; after each n1 has to serve again\nconfigure%s\nsteps%s\nexpect lease quorum bucket%s\n",
+	s, err := scenario.Parse(name, fmt.Sprintf("scenario %s\ntext %d rounds of random faults; n1 must serve again after each round\n"+
+		"configure%s\nsteps%s\nexpect lease quorum bucket%s\n",
 		name, rounds, indent("fencing clear_after 1"), indent(steps), indent(expect)))
 	if err != nil {
 		panic("lab: " + err.Error()) // all its lines are part of the program

@@ -28,8 +28,8 @@ type watched struct {
 }
 
 func pageFlag() cli.Flag {
-	return &cli.StringFlag{Name: "page", Usage: "serve the status page of the last node at `ADDRESS:PORT`; the scenarios start when a " +
-		"browser opens it, and run one at a time"}
+	return &cli.StringFlag{Name: "page", Usage: "serve the status page of each scenario's last node (usually n2) at " +
+		"`ADDRESS:PORT`; the scenarios start when a browser opens the page, and run one at a time"}
 }
 
 // watch shows the runs in a browser, one after the other. It waits until one has opened the page.
@@ -43,7 +43,8 @@ func (p *program) watch(ctx context.Context, at string, progress io.Writer) (*wa
 		r.page = w.socket
 	}
 	_, _ = fmt.Fprintf(progress,
-		"Open http://%s in a browser to see the last node's status page. The first scenario starts when you do.\n", w.l.Addr())
+		"Open http://%s in a browser to watch the status page of one of the lab's nodes. The first scenario starts when you do.\n",
+		w.l.Addr())
 	select {
 	case <-w.first:
 		return w, nil
@@ -57,12 +58,12 @@ func (p *program) watch(ctx context.Context, at string, progress io.Writer) (*wa
 func newWatched(ctx context.Context, at string) (*watched, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", at)
 	if err != nil {
-		return nil, fmt.Errorf("show the page: %w", err)
+		return nil, fmt.Errorf("serve the status page for --page: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "solovip-page-")
 	if err != nil {
 		_ = l.Close()
-		return nil, fmt.Errorf("show the page: %w", err)
+		return nil, fmt.Errorf("serve the status page for --page: %w", err)
 	}
 	w := &watched{dir: dir, socket: filepath.Join(dir, "page.sock"), l: l, first: make(chan struct{})}
 	go w.serve()

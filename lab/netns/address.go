@@ -82,7 +82,7 @@ func (s *sampler) run(ctx context.Context, o *observer, every time.Duration) err
 				at := o.now()
 				held, err := s.local(s.sockets[i], request)
 				if err != nil {
-					return fmt.Errorf("ask the kernel of %s for its addresses: %w", node.Name, err)
+					return fmt.Errorf("read the IP addresses of %s: %w", node.Name, err)
 				}
 				held = held && !node.off.Load() // the lab takes milliseconds to remove what a power failure ends at once
 				o.recordOf(vip, func(r *verify.Recorder) { r.Sample(verify.Address, node.Name, at, held) })

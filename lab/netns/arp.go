@@ -47,7 +47,7 @@ const arpMark = 0x0251
 func newARPVoice(link string, from, vip netip.Addr) (*arpVoice, error) {
 	ifi, err := net.InterfaceByName(link)
 	if err != nil {
-		return nil, fmt.Errorf("find the client's %s: %w", link, err)
+		return nil, fmt.Errorf("find the client's interface %s: %w", link, err)
 	}
 	conn, err := packet.Listen(ifi, packet.Raw, unix.ETH_P_ARP, nil)
 	if err != nil {

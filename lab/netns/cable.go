@@ -44,11 +44,11 @@ func newTap(name string, prepare func(netlink.Link) error) (*os.File, error) {
 	}
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
-		return nil, fmt.Errorf("open /dev/net/tun for a slow link: %w", err)
+		return nil, fmt.Errorf("open /dev/net/tun to simulate a slow link: %w", err)
 	}
 	request.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI)
 	if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, request); err != nil {
-		return nil, errors.Join(fmt.Errorf("make the tap interface %s: %w", name, err), unix.Close(fd))
+		return nil, errors.Join(fmt.Errorf("create the tap interface %s: %w", name, err), unix.Close(fd))
 	}
 	link, err := netlink.LinkByName(name)
 	if err == nil {

@@ -31,7 +31,7 @@ func (p *player) forge(ctx context.Context, h *host, length time.Duration) error
 	}
 	payload, err := advert.Append(nil, h.Addr, vrrp.Group())
 	if err != nil {
-		return fmt.Errorf("forge an advert: %w", err)
+		return fmt.Errorf("build a forged VRRP advert: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, length)
 	defer cancel()

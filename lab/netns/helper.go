@@ -51,7 +51,7 @@ func Helper(ctx context.Context, args []string, in io.Reader, out io.Writer) err
 	case len(args) > 2 && args[0] == diskName:
 		return disk.Exec(strings.TrimPrefix(args[1], "--socket="), args[2:])
 	}
-	return errors.New("this command is for the lab's own use")
+	return errors.New("this command is used internally by solovip lab, and is not meant to be run by hand")
 }
 
 // controlService has only flags, each in one word, so that no earlier parser can split or reorder them.
@@ -75,5 +75,5 @@ func controlService(ctx context.Context, args []string) error {
 		const started = 3 // the first descriptor after the standard ones
 		return s.Run(ctx, os.NewFile(started, "started"))
 	}
-	return fmt.Errorf("unknown verb %q of the lab's service", verb)
+	return fmt.Errorf("unknown action %q for the lab's test service", verb)
 }

@@ -82,7 +82,7 @@ func (h *host) reload() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.main == nil {
-		return fmt.Errorf("reload %s: no daemon runs there", h.Name)
+		return fmt.Errorf("cannot reload the daemon on %s, because it is not running", h.Name)
 	}
 	return h.main.Process.Signal(syscall.SIGHUP)
 }
@@ -92,7 +92,7 @@ func (h *host) stop() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.main == nil {
-		return fmt.Errorf("stop %s: no daemon runs there", h.Name)
+		return fmt.Errorf("cannot stop the daemon on %s, because it is not running", h.Name)
 	}
 	h.told = true
 	return h.main.Process.Signal(syscall.SIGTERM)
@@ -126,12 +126,13 @@ func (h *host) signal(sig syscall.Signal, services bool) error {
 		}
 		for _, pid := range pids {
 			if err := unix.Kill(pid, sig); err != nil && !errors.Is(err, unix.ESRCH) {
-				return fmt.Errorf("signal %v to process %d of %s: %w", sig, pid, h.Name, err)
+				return fmt.Errorf("send %s to process %d on %s: %w", unix.SignalName(sig), pid, h.Name, err)
 			}
 		}
 		done = append(done, pids...)
 	}
-	return fmt.Errorf("signal %v to %s: new processes came for %d rounds", sig, h.Name, rounds)
+	return fmt.Errorf("cannot send %s to all processes on %s: new ones were still appearing after %d attempts",
+		unix.SignalName(sig), h.Name, rounds)
 }
 
 // signalNode sends a signal to the worker of the host's node, or to its guardian. It waits for a node that has only just been started.
@@ -151,7 +152,7 @@ func (h *host) signalNode(worker bool, sig syscall.Signal) error {
 			}
 		}
 	}
-	return fmt.Errorf("signal %v to a process of the node on %s: there is none", sig, h.Name)
+	return fmt.Errorf("cannot send %s on %s: the solovip process that this step targets is not running", unix.SignalName(sig), h.Name)
 }
 
 // fill fills the host's disk completely.
@@ -223,7 +224,7 @@ func (h *host) processes(services bool) ([]int, error) {
 func namespaceID(path string) (uint64, error) {
 	var st unix.Stat_t
 	if err := unix.Stat(path, &st); err != nil {
-		return 0, fmt.Errorf("look at namespace %s: %w", path, err)
+		return 0, fmt.Errorf("stat the namespace %s: %w", path, err)
 	}
 	return st.Ino, nil
 }
@@ -249,7 +250,7 @@ func namespacePIDs(status string) ([]int, error) {
 		}
 		return pids, nil
 	}
-	return nil, fmt.Errorf("read %s: no NSpid line", status)
+	return nil, fmt.Errorf("%s has no NSpid line", status)
 }
 
 // isService reports whether the process belongs to the guarded service, not to a daemon.
@@ -269,7 +270,7 @@ func (h *host) setPort(up bool, link string) error {
 			continue
 		}
 		if err := setLink(c.port, up); err != nil {
-			return fmt.Errorf("the port of %s: %w", h.Name, err)
+			return fmt.Errorf("change the link state of the switch port of %s: %w", h.Name, err)
 		}
 	}
 	return nil
@@ -283,7 +284,7 @@ func (h *host) setInterface(up bool, link string) error {
 				continue
 			}
 			if err := setLink(c.name, up); err != nil {
-				return fmt.Errorf("an interface of %s: %w", h.Name, err)
+				return fmt.Errorf("change the link state of an interface on %s: %w", h.Name, err)
 			}
 		}
 		return nil
@@ -293,14 +294,14 @@ func (h *host) setInterface(up bool, link string) error {
 func setLink(name string, up bool) error {
 	link, err := netlink.LinkByName(name)
 	if err != nil {
-		return fmt.Errorf("find %s: %w", name, err)
+		return fmt.Errorf("find the interface %s: %w", name, err)
 	}
 	set := netlink.LinkSetDown
 	if up {
 		set = netlink.LinkSetUp
 	}
 	if err := set(link); err != nil {
-		return fmt.Errorf("set %s up (%v): %w", name, up, err)
+		return fmt.Errorf("set the interface %s %s: %w", name, map[bool]string{true: "up", false: "down"}[up], err)
 	}
 	return nil
 }
@@ -339,14 +340,14 @@ func (h *host) forget() error {
 		switch {
 		case i < 0 && link.Type() == "macvlan":
 			if err := netlink.LinkDel(link); err != nil {
-				return fmt.Errorf("forget %s on %s: %w", name, h.Name, err)
+				return fmt.Errorf("delete the interface %s on %s: %w", name, h.Name, err)
 			}
 			continue
 		case i < 0:
 			continue
 		}
 		if err := netlink.LinkSetDown(link); err != nil {
-			return fmt.Errorf("set %s of %s down: %w", name, h.Name, err)
+			return fmt.Errorf("bring down the interface %s on %s: %w", name, h.Name, err)
 		}
 		addrs, err := netlink.AddrList(link, netlink.FAMILY_V4)
 		if err != nil {
@@ -357,7 +358,7 @@ func (h *host) forget() error {
 				continue
 			}
 			if err := netlink.AddrDel(link, &addr); err != nil {
-				return fmt.Errorf("forget %v on %s: %w", addr.IP, h.Name, err)
+				return fmt.Errorf("remove the address %v from %s: %w", addr.IP, h.Name, err)
 			}
 		}
 	}
@@ -369,10 +370,10 @@ func (h *host) wipe() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.main != nil {
-		return fmt.Errorf("wipe %s: its daemon still runs", h.Name)
+		return fmt.Errorf("cannot wipe the data of %s while its daemon is running: stop the daemon first", h.Name)
 	}
 	if err := os.RemoveAll(h.stateDir()); err != nil {
-		return fmt.Errorf("wipe %s: %w", h.Name, err)
+		return fmt.Errorf("wipe the data of %s: %w", h.Name, err)
 	}
 	return os.Mkdir(h.stateDir(), 0o755)
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os/exec"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // helpTimeout is how long `keepalived --help` may take.
@@ -19,7 +21,8 @@ func keepalivedHasBFD(program string) (bool, error) {
 	cmd.WaitDelay = time.Second
 	help, err := cmd.CombinedOutput()
 	if err != nil && ctx.Err() != nil {
-		return false, fmt.Errorf("`%s --help` timed out after %v: install keepalived again, or leave it out", program, helpTimeout)
+		return false, fmt.Errorf("`%s --help` timed out after %v: reinstall keepalived, or run the lab without it",
+			program, quote.Duration(helpTimeout))
 	}
 	return bytes.Contains(help, []byte("--bfd_pid")), nil // a keepalived that cannot run at all is reported at its start
 }

@@ -29,7 +29,7 @@ func TestPlantedLies(t *testing.T) {
 	}
 	keepLogs(t, result)
 	failures := verify.Judge(result.History, s.Expect[scenario.Lease]).Failures
-	for _, lie := range []string{"n2 says OK", "w1 says OK", "n1 released the VIP cleanly"} {
+	for _, lie := range []string{"n2 reported the status OK", "w1 reported the status OK", "n1 released the VIP cleanly"} {
 		if !slices.ContainsFunc(failures, func(f string) bool { return strings.Contains(f, lie) }) {
 			t.Errorf("the judge does not find that %s: %q", lie, failures)
 		}

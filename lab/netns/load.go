@@ -41,9 +41,10 @@ func (p *player) load(ctx context.Context, h *host, length time.Duration) {
 	p.loads.Go(func() {
 		defer cancel()
 		if err := group.Wait(); err != nil {
-			p.seen.mark(verify.Missed, h.Name, "the load: "+err.Error())
+			p.seen.mark(verify.Missed, h.Name, "cannot generate load: "+err.Error())
 			return
 		}
-		p.seen.mark(verify.Notice, h.Name, fmt.Sprintf("%s has asked %d times and got %d answers", h.Name, asked.Load(), answered.Load()))
+		p.seen.mark(verify.Notice, h.Name, fmt.Sprintf("%s sent %d requests and received %d replies",
+			h.Name, asked.Load(), answered.Load()))
 	})
 }

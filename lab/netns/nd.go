@@ -39,7 +39,7 @@ const (
 func newNDVoice(link string, from, vip netip.Addr) (*ndVoice, error) {
 	ifi, err := net.InterfaceByName(link)
 	if err != nil {
-		return nil, fmt.Errorf("find the client's %s: %w", link, err)
+		return nil, fmt.Errorf("find the client's interface %s: %w", link, err)
 	}
 	conn, err := packet.Listen(ifi, packet.Raw, unix.ETH_P_IPV6, nil)
 	if err != nil {

@@ -68,7 +68,7 @@ func (p *player) setUp() (err error) {
 		h.dir = filepath.Join(p.job.Dir, h.Name)
 		for _, dir := range []string{h.dir, h.runDir(), h.stateDir()} {
 			if err := os.Mkdir(dir, 0o755); err != nil {
-				return fmt.Errorf("make a directory for %s: %w", h.Name, err)
+				return fmt.Errorf("create a directory for %s: %w", h.Name, err)
 			}
 		}
 		if err := p.store(h); err != nil {
@@ -90,7 +90,8 @@ func (p *player) setUp() (err error) {
 		return err
 	}
 	if p.listener, err = net.Listen("unix", p.setup.report); err != nil { //nolint:noctx // a local socket
-		return fmt.Errorf("listen for the guarded services (a long TMPDIR is a reason): %w", err)
+		return fmt.Errorf("create the Unix socket for reports from the guarded services (this can fail if the path in TMPDIR is "+
+			"too long): %w", err)
 	}
 	return nil
 }
@@ -113,7 +114,7 @@ func (p *player) store(h *host) error {
 		return nil
 	}
 	if err := unix.Mount("ramfs", h.stateDir(), "ramfs", unix.MS_NOSUID|unix.MS_NODEV, ""); err != nil {
-		return fmt.Errorf("mount a file system in memory on %s: %w", h.stateDir(), err)
+		return fmt.Errorf("mount an in-memory file system on %s: %w", h.stateDir(), err)
 	}
 	return nil
 }

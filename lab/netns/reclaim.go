@@ -29,18 +29,19 @@ func (p *player) ownProgram(h *host, argv []string) error {
 	}
 	var fs unix.Statfs_t
 	if unix.Statfs(h.dir, &fs) == nil && fs.Type == unix.TMPFS_MAGIC {
-		return fmt.Errorf("%s is in memory, and %s needs a disk: set TMPDIR", h.dir, scenario.Reclaim)
+		return fmt.Errorf("%s is on a tmpfs, but the step %s needs files on a disk: set TMPDIR to a directory on a disk",
+			h.dir, scenario.Reclaim)
 	}
 	text, err := os.ReadFile(argv[0])
 	if err != nil {
-		return fmt.Errorf("copy the program of %s: %w", h.Name, err)
+		return fmt.Errorf("copy the daemon's binary for %s: %w", h.Name, err)
 	}
 	argv[0] = filepath.Join(h.dir, filepath.Base(argv[0]))
 	f, err := os.OpenFile(argv[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o700) //nolint:gosec // a program
 	if errors.Is(err, os.ErrExist) {
 		return nil // of an earlier boot
 	} else if err != nil {
-		return fmt.Errorf("copy the program of %s: %w", h.Name, err)
+		return fmt.Errorf("copy the daemon's binary for %s: %w", h.Name, err)
 	}
 	_, err = f.Write(text)
 	return errors.Join(err, f.Sync(), f.Close()) // a page that is not written yet would stay
@@ -62,10 +63,11 @@ func (p *player) reclaim(ctx context.Context, h *host, length time.Duration) {
 			return err
 		})
 		if err != nil {
-			p.seen.mark(verify.Missed, h.Name, "take the memory: "+err.Error())
+			p.seen.mark(verify.Missed, h.Name, "cannot simulate memory pressure: "+err.Error())
 			return
 		}
-		p.seen.mark(verify.Notice, h.Name, fmt.Sprintf("the daemons of %s have waited %d times for a page from the disk", h.Name, most))
+		p.seen.mark(verify.Notice, h.Name, fmt.Sprintf("the daemons on %s had to wait for the disk %d times (major page faults)",
+			h.Name, most))
 	})
 }
 
@@ -87,7 +89,7 @@ func pageOut(pid int) error {
 		area.length -= area.from
 		_, _, no := unix.Syscall6(unix.SYS_PROCESS_MADVISE, uintptr(process), uintptr(unsafe.Pointer(&area)), 1, unix.MADV_PAGEOUT, 0, 0) //nolint:gosec // a descriptor
 		if no == unix.EPERM || no == unix.ENOSYS {                                                                                        // a range that is locked gives EINVAL
-			return fmt.Errorf("page out process %d, which needs root and Linux 5.10: %w", pid, no)
+			return fmt.Errorf("page out the memory of process %d (this needs root and Linux 5.10 or later): %w", pid, no)
 		}
 	}
 	return nil

@@ -18,7 +18,8 @@ func (e refusedError) Unwrap() []error { return []error{e.cause, os.ErrPermissio
 // withRemedy is for the runner to call: in its namespace the stage is always root.
 func (e refusedError) withRemedy() error {
 	if os.Geteuid() == 0 {
-		return fmt.Errorf("%w; even root may not use namespaces here: run the lab as root on a host, or in a privileged container", e)
+		return fmt.Errorf("%w; even root is not allowed to use namespaces here: run the lab as root on a host, "+
+			"or in a privileged container", e)
 	}
 	return fmt.Errorf("%w; this host restricts the namespaces of ordinary users (see sysctl user.max_user_namespaces, "+
 		"kernel.unprivileged_userns_clone and kernel.apparmor_restrict_unprivileged_userns): run the lab as root", e)

@@ -19,7 +19,7 @@ func (n *network) rewire(h *host, step scenario.Step) error {
 		}
 		if step.Do == scenario.MakeInterface {
 			if err := n.connect(h, i); err != nil {
-				return fmt.Errorf("make %s of %s anew: %w", c.name, h.Name, err)
+				return fmt.Errorf("recreate the interface %s on %s: %w", c.name, h.Name, err)
 			}
 			continue
 		}
@@ -85,7 +85,7 @@ func deleteLink(name string) error {
 func flushAddresses(name string) error {
 	link, err := netlink.LinkByName(name)
 	if err != nil {
-		return fmt.Errorf("find %s: %w", name, err)
+		return fmt.Errorf("find the interface %s: %w", name, err)
 	}
 	addrs, err := netlink.AddrList(link, netlink.FAMILY_V4) // not IPv6: the kernel's own address would not return
 	if err != nil {
@@ -113,7 +113,7 @@ func changeAddress(name string, addr netip.Addr, bits int, change func(netlink.L
 		err = change(link, &netlink.Addr{IPNet: &net.IPNet{IP: addr.AsSlice(), Mask: net.CIDRMask(bits, addr.BitLen())}})
 	}
 	if err != nil {
-		return fmt.Errorf("address %v of %s: %w", addr, name, err)
+		return fmt.Errorf("add or remove the address %v on %s: %w", addr, name, err)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func (s Service) Install() error {
 	}
 	for name, text := range map[string]string{"stop": stopScript, "status": statusScript} {
 		if err := os.WriteFile(filepath.Join(s.Dir, name), fmt.Appendf(nil, text, s.pidFile()), 0o755); err != nil { //nolint:gosec // a program
-			return fmt.Errorf("write the service's script: %w", err)
+			return fmt.Errorf("write a script for the lab's test service: %w", err)
 		}
 	}
 	return nil
@@ -95,11 +95,11 @@ func (s Service) Start() error {
 	_ = f.Close() // it was not written
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find the service's binary: %w", err)
+		return fmt.Errorf("find the binary of the lab's test service: %w", err)
 	}
 	ready, child, err := os.Pipe()
 	if err != nil {
-		return fmt.Errorf("make a pipe to the service: %w", err)
+		return fmt.Errorf("create a pipe to the lab's test service: %w", err)
 	}
 	defer ready.Close()
 	log, err := os.OpenFile(filepath.Join(s.Dir, "service.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -116,7 +116,7 @@ func (s Service) Start() error {
 	}
 	_ = child.Close() // the service has its own copy
 	if answer, _ := io.ReadAll(ready); string(answer) != "ready" {
-		return fmt.Errorf("the service ended at once: %w", cmd.Wait())
+		return fmt.Errorf("the lab's test service exited immediately after it was started: %w", cmd.Wait())
 	}
 	return nil
 }
@@ -149,18 +149,18 @@ func (s Service) Run(ctx context.Context, started io.WriteCloser) error {
 	const scripts = 500 * time.Millisecond // the scripts for status and stop lock the file for a moment, too
 	f, err := s.lock(unix.LOCK_EX, scripts)
 	if err != nil {
-		return fmt.Errorf("is the service running already? %w", err)
+		return fmt.Errorf("the lab's test service may already be running: %w", err)
 	}
 	defer f.Close() // this releases the lock, so it has to come last
 	if err := f.Truncate(0); err != nil {
-		return fmt.Errorf("empty the service's pid file: %w", err)
+		return fmt.Errorf("truncate the service's pid file: %w", err)
 	}
 	if _, err := fmt.Fprintln(f, os.Getpid()); err != nil {
 		return fmt.Errorf("write the service's pid file: %w", err)
 	}
 	oracle, err := net.Dial("unix", s.Report) //nolint:noctx // a local socket answers or refuses at once
 	if err != nil {
-		return fmt.Errorf("reach the oracle: %w", err)
+		return fmt.Errorf("connect to the lab to report that the test service is running: %w", err)
 	}
 	defer oracle.Close()
 	tell := func(event string) error {
@@ -169,7 +169,7 @@ func (s Service) Run(ctx context.Context, started io.WriteCloser) error {
 	// "start" is sent before the first answer, "stop" after the last one. The oracle must not think that the service
 	// ran for a shorter time than it did.
 	if err := tell("start"); err != nil {
-		return fmt.Errorf("tell the oracle: %w", err)
+		return fmt.Errorf("report the start of the test service to the lab: %w", err)
 	}
 	if err := s.serve(ctx, started); err != nil {
 		return err
@@ -180,12 +180,12 @@ func (s Service) Run(ctx context.Context, started io.WriteCloser) error {
 func (s Service) serve(ctx context.Context, started io.WriteCloser) error {
 	datagrams, err := net.ListenPacket("udp4", fmt.Sprintf(":%d", ServicePort)) //nolint:noctx // local
 	if err != nil {
-		return fmt.Errorf("open the service's datagram socket: %w", err)
+		return fmt.Errorf("open the service's UDP socket: %w", err)
 	}
 	defer datagrams.Close()
 	listener, err := net.Listen("tcp4", fmt.Sprintf(":%d", ServicePort)) //nolint:noctx // local
 	if err != nil {
-		return fmt.Errorf("open the service's listener: %w", err)
+		return fmt.Errorf("open the service's TCP listener: %w", err)
 	}
 	server := &http.Server{
 		ReadHeaderTimeout: time.Second,
@@ -198,10 +198,10 @@ func (s Service) serve(ctx context.Context, started io.WriteCloser) error {
 	go func() { failed <- server.Serve(listener) }()
 	go func() { failed <- s.echo(ipv4.NewPacketConn(datagrams)) }()
 	if _, err := io.WriteString(started, "ready"); err != nil {
-		return fmt.Errorf("say that the service is ready: %w", err)
+		return fmt.Errorf("report that the test service is ready: %w", err)
 	}
 	if err := started.Close(); err != nil {
-		return fmt.Errorf("say that the service is ready: %w", err)
+		return fmt.Errorf("report that the test service is ready: %w", err)
 	}
 	select {
 	case <-ctx.Done():
@@ -214,7 +214,7 @@ func (s Service) serve(ctx context.Context, started io.WriteCloser) error {
 // echo answers each datagram with its content and the node's name, from the address to which the datagram was sent.
 func (s Service) echo(conn *ipv4.PacketConn) error {
 	if err := conn.SetControlMessage(ipv4.FlagDst, true); err != nil {
-		return fmt.Errorf("ask for the datagrams' destinations: %w", err)
+		return fmt.Errorf("enable IP_PKTINFO on the service's UDP socket: %w", err)
 	}
 	buf := make([]byte, 64)
 	for {

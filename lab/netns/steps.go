@@ -15,6 +15,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/lab/scenario"
 	"github.com/solovip/solovip/lab/verify"
 	"github.com/solovip/solovip/lab/vm"
@@ -64,7 +65,7 @@ func (p *player) step(ctx context.Context, step scenario.Step) (met bool, err er
 		return true, nil
 	case scenario.Phase:
 		drawn := time.Duration(p.random.Int64N(int64(step.For)))
-		p.seen.mark(verify.Notice, "", fmt.Sprintf("wait for %v, drawn from the seed %d", drawn.Round(time.Millisecond), p.job.Seed))
+		p.seen.mark(verify.Notice, "", fmt.Sprintf("wait for %v (a random delay, from seed %d)", quote.Duration(drawn), p.job.Seed))
 		last(ctx, drawn)
 		return true, nil
 	case scenario.Handover, scenario.StandbyOn, scenario.StandbyOff, scenario.TakeOver, scenario.FenceNow, scenario.FenceClear, scenario.Take, scenario.MemberAdd, scenario.MemberRemove:
@@ -176,7 +177,7 @@ func (p *player) change(ctx context.Context, step scenario.Step) error {
 	case scenario.Await, scenario.MarkReady, scenario.Hold, scenario.Phase, scenario.Handover, scenario.StandbyOn, scenario.StandbyOff, scenario.TakeOver,
 		scenario.FenceNow, scenario.FenceClear, scenario.Take, scenario.MemberAdd, scenario.MemberRemove:
 	}
-	return errors.New("not a change")
+	return errors.New("internal error: this step is not a fault or a repair")
 }
 
 // rewire changes the connection between a host and the others.
@@ -213,12 +214,12 @@ func (p *player) rewire(h *host, step scenario.Step) error {
 func (p *player) trouble(ctx context.Context, h *host, step scenario.Step) error {
 	if step.Do == scenario.Forge {
 		err := p.forge(ctx, h, step.For)
-		p.seen.mark(verify.Heal, h.Name, h.Name+" forges no more adverts")
+		p.seen.mark(verify.Heal, h.Name, h.Name+" stops sending forged adverts")
 		return err
 	}
 	if step.Do == scenario.Flap {
 		err := p.flap(ctx, h, step)
-		p.seen.mark(verify.Heal, h.Name, "the cable of "+h.Name+" is in place")
+		p.seen.mark(verify.Heal, h.Name, "the cable of "+h.Name+" is firmly plugged in again")
 		return err
 	}
 	if step.Do == scenario.Load {
@@ -281,7 +282,7 @@ func (p *player) order(ctx context.Context, step scenario.Step) (done bool, err 
 		p.seen.mark(verify.Missed, h.Name, fmt.Sprintf("%s: %v: %s", step, failed, said))
 		return false, nil
 	}
-	p.seen.mark(verify.Notice, h.Name, fmt.Sprintf("the command on %s says: %s", h.Name, said))
+	p.seen.mark(verify.Notice, h.Name, fmt.Sprintf("the command on %s printed: %s", h.Name, said))
 	return true, nil
 }
 
@@ -316,7 +317,7 @@ func (p *player) boot(h *host) error {
 	}
 	for _, router := range p.job.Scenario.Named(scenario.Router) {
 		if err := h.inside(func() error { return netlink.RouteReplace(&netlink.Route{Gw: router.Addr.AsSlice()}) }); err != nil {
-			return fmt.Errorf("give %s its default route: %w", h.Name, err)
+			return fmt.Errorf("add the default route on %s: %w", h.Name, err)
 		}
 	}
 	if !p.job.Scenario.Plain {
@@ -341,9 +342,9 @@ func (p *player) ended(name, how string, wanted bool) {
 	switch {
 	case over:
 	case wanted:
-		p.seen.mark(verify.Notice, name, fmt.Sprintf("the daemon on %s has ended: %s", name, how))
+		p.seen.mark(verify.Notice, name, fmt.Sprintf("the daemon on %s has exited: %s", name, how))
 	default:
-		p.seen.mark(verify.Missed, name, fmt.Sprintf("the daemon on %s ended by itself: %s", name, how))
+		p.seen.mark(verify.Missed, name, fmt.Sprintf("the daemon on %s exited unexpectedly: %s", name, how))
 	}
 	p.seen.running(name, false)
 	p.seen.says(Said{Node: name})

@@ -67,7 +67,7 @@ func (p Printer) Compare(runs []*Run) {
 	p.line("")
 	w := tabwriter.NewWriter(p.Out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	row := func(cells []string) { _, _ = fmt.Fprintln(w, strings.Join(cells, "\t")+"\t") }
-	head, sums, splits := []string{"two holders / nobody, ms"}, []string{sumOfTwo}, []string{countOfTwo}
+	head, sums, splits := []string{"ms with two holders / ms with the VIP unanswered"}, []string{sumOfTwo}, []string{countOfTwo}
 	for i, s := range c.systems {
 		head, sums, splits = append(head, s.String()), append(sums, millis(c.two[i])), append(splits, strconv.Itoa(c.splits[i]))
 	}
@@ -86,7 +86,7 @@ func (p Printer) Compare(runs []*Run) {
 
 // The names of the last rows of a comparison.
 const (
-	sumOfTwo   = "two holders, in sum"
+	sumOfTwo   = "total time with two holders"
 	countOfTwo = "scenarios with two holders"
 )
 
@@ -113,7 +113,7 @@ func (p Printer) Kept(runs []*Run) {
 			continue
 		}
 		p.line("")
-		p.line("%s is still running. To open a shell on one of its hosts:", r.Name())
+		p.line("The test network of %s is still running. To open a shell on one of its hosts:", r.Name())
 		var hosts []string
 		for name := range k.Hosts {
 			hosts = append(hosts, name)
@@ -122,6 +122,6 @@ func (p Printer) Kept(runs []*Run) {
 		for _, name := range hosts {
 			p.line("  %-4s %s", name, strings.Join(k.Enter(name), " "))
 		}
-		p.line("Remove all of it: kill -9 %d; rm -r %s", k.Process, r.Result.Dir)
+		p.line("To stop this test network and delete its files: kill -9 %d; rm -r %s", k.Process, r.Result.Dir)
 	}
 }

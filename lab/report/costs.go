@@ -42,7 +42,7 @@ func (p Printer) Costs(runs []*Run) {
 	p.line("")
 	w := tabwriter.NewWriter(p.Out, 0, 0, 2, ' ', 0)
 	row := func(cells []string) { _, _ = fmt.Fprintln(w, strings.Join(cells, "\t")) }
-	head := []string{"no answer / two holders, s"}
+	head := []string{"seconds of outage / seconds with two holders"}
 	for _, s := range c.systems {
 		head = append(head, s.String())
 	}
@@ -60,7 +60,7 @@ func (p Printer) Costs(runs []*Run) {
 		}
 		row(cells)
 	}
-	overs, splits := []string{fmt.Sprintf("* over %g s more than keepalived", margin.Seconds())}, []string{countOfTwo}
+	overs, splits := []string{fmt.Sprintf("* outages over %g s longer than with keepalived", margin.Seconds())}, []string{countOfTwo}
 	for i := range c.systems {
 		overs, splits = append(overs, strconv.Itoa(over[i])), append(splits, strconv.Itoa(c.splits[i]))
 	}
@@ -68,7 +68,7 @@ func (p Printer) Costs(runs []*Run) {
 		row(overs)
 	}
 	row(splits)
-	calm, forecasts := []string{"status OK before any fault"}, []string{"forecast right within 1 s"}
+	calm, forecasts := []string{"status OK before any fault"}, []string{"failover time predicted to within 1 s"}
 	for _, s := range c.systems {
 		share, right := readinessCells(runs, s)
 		calm, forecasts = append(calm, share), append(forecasts, right)

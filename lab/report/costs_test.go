@@ -44,16 +44,16 @@ func TestCosts(t *testing.T) {
 		costing("no-measure", lease, 9000*ms, 0),
 	})
 	want := `
-no answer / two holders, s       keepalived  solovip lease
-just                             2.8 / 0.0   5.8 / 0.0
-once                             0.0 / 0.0   3.1 / 0.0 *
-split                            0.0 / 17.0  0.0 / 0.1 FAIL
-never-ready                      0.0 / 0.0   not run
-no-measure                       not run     9.0 / 0.0
-* over 3 s more than keepalived  0           1
-scenarios with two holders       1           1
-status OK before any fault       -           4 of 7
-forecast right within 1 s        -           -
+seconds of outage / seconds with two holders    keepalived  solovip lease
+just                                            2.8 / 0.0   5.8 / 0.0
+once                                            0.0 / 0.0   3.1 / 0.0 *
+split                                           0.0 / 17.0  0.0 / 0.1 FAIL
+never-ready                                     0.0 / 0.0   not run
+no-measure                                      not run     9.0 / 0.0
+* outages over 3 s longer than with keepalived  0           1
+scenarios with two holders                      1           1
+status OK before any fault                      -           4 of 7
+failover time predicted to within 1 s           -           -
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)

@@ -104,7 +104,7 @@ type htmlLog struct{ Host, Tail string }
 func Page(w io.Writer, runs []*Run, ratios []Ratio) error {
 	t, err := template.New("page").Parse(pageHTML)
 	if err != nil {
-		return fmt.Errorf("read the page's template: %w", err)
+		return fmt.Errorf("parse the template of the HTML report: %w", err)
 	}
 	p := htmlPage{CSS: template.CSS(pageCSS), JS: template.JS(pageJS), Good: true} //nolint:gosec // our own
 	passed := 0
@@ -115,13 +115,13 @@ func Page(w io.Writer, runs []*Run, ratios []Ratio) error {
 		p.Runs = append(p.Runs, r.html(fmt.Sprintf("run%d", i+1), len(runs) <= opened || !r.Pass()))
 	}
 	p.Good = passed == len(runs)
-	p.Summary = fmt.Sprintf("%d of %d runs showed what was expected.", passed, len(runs))
+	p.Summary = fmt.Sprintf("%d of %d runs had the expected result.", passed, len(runs))
 	p.compare(runs)
 	for _, r := range ratios {
 		p.Ratios = append(p.Ratios, r.String())
 	}
 	if err := t.Execute(w, p); err != nil {
-		return fmt.Errorf("write the page: %w", err)
+		return fmt.Errorf("generate the HTML report: %w", err)
 	}
 	return nil
 }

@@ -75,18 +75,20 @@ func TestLanes(t *testing.T) {
 	want := []string{
 		"n1, faults: freeze every daemon process of n1, +0.000 s to +10.000 s",
 		"n1, VIP: the kernel of n1 has the VIP, -4.000 s to +4.900 s; n1 answers ARP for the VIP, -4.000 s to +2.600 s",
-		"n1, gate: the firewall of n1 lets traffic for the VIP through, -4.010 s to +2.595 s",
+		"n1, firewall: the firewall of n1 lets traffic for the VIP through, -4.010 s to +2.595 s",
 		"n1, VRRP state: n1 says that it is BACKUP, -4.100 s to -4.000 s; n1 says that it is MASTER, -4.000 s to +10.000 s",
-		"n1, permission: n1 says that it may hold: leased by the witness, -4.000 s to +2.600 s",
-		"n1, service: the guarded service runs on n1, -3.990 s to +10.000 s; the service on n1 answers at the VIP, -3.985 s to +2.598 s; " +
-			"TWO SERVICES: on n1 and n2, for 6850 ms, +3.150 s to +10.000 s",
+		"n1, permission: n1 says that it has permission to hold the VIP: leased by the witness, -4.000 s to +2.600 s",
+		"n1, service: the guarded service is running on n1, -3.990 s to +10.000 s; the service on n1 answers at the VIP, " +
+			"-3.985 s to +2.598 s; " +
+			"TWO SERVICES: the guarded service is running on both n1 and n2, for 6850 ms, +3.150 s to +10.000 s",
 		"n2, faults: nothing",
 		"n2, VIP: the kernel of n2 has the VIP, +3.099 s to +10.000 s; n2 answers ARP for the VIP, +3.100 s to +10.000 s",
-		"n2, gate: the firewall of n2 lets traffic for the VIP through, +3.090 s to +10.000 s",
+		"n2, firewall: the firewall of n2 lets traffic for the VIP through, +3.090 s to +10.000 s",
 		"n2, VRRP state: n2 says that it is BACKUP, -4.100 s to +3.200 s; n2 says that it is MASTER, +3.200 s to +10.000 s",
-		"n2, permission: n2 says that it may hold: leased by the witness, +3.200 s to +6.000 s",
-		"n2, service: the guarded service runs on n2, +3.150 s to +10.000 s; the service on n2 answers at the VIP, +3.160 s to +10.000 s; " +
-			"TWO SERVICES: on n1 and n2, for 6850 ms, +3.150 s to +10.000 s",
+		"n2, permission: n2 says that it has permission to hold the VIP: leased by the witness, +3.200 s to +6.000 s",
+		"n2, service: the guarded service is running on n2, +3.150 s to +10.000 s; the service on n2 answers at the VIP, " +
+			"+3.160 s to +10.000 s; " +
+			"TWO SERVICES: the guarded service is running on both n1 and n2, for 6850 ms, +3.150 s to +10.000 s",
 		"w1, faults: stop w1 <b>in order</b>, +7.000 s to +10.000 s",
 		"client, VIP: nobody answers for the VIP, -5.000 s to -4.000 s; nobody answers for the VIP, +2.602 s to +3.100 s",
 		"client, service: no service answers at the VIP, +2.600 s to +3.160 s",
@@ -114,13 +116,14 @@ func TestLanesOfTwoVIPs(t *testing.T) {
 	want := []string{
 		"n2, faults: nothing",
 		"n2, VI_1: the kernel of n2 has the VIP of VI_1, +3.099 s to +10.000 s; n2 answers ARP for the VIP of VI_1, +3.100 s to +10.000 s",
-		"n2, gate: the firewall of n2 lets traffic for the VIP of VI_1 through, +3.090 s to +10.000 s",
+		"n2, firewall: the firewall of n2 lets traffic for the VIP of VI_1 through, +3.090 s to +10.000 s",
 		"n2, VRRP state: n2 says that it is BACKUP for VI_1, -4.100 s to -3.000 s",
 		"n2, VI_2: n2 answers ARP for the VIP of VI_2, -4.000 s to +10.000 s; " +
 			"TWO HOLDERS: n2 and n1 both answer for the VIP of VI_2, for 10 ms, +1.000 s to +1.010 s",
 		"n2, VRRP state: n2 says that it is MASTER for VI_2, -4.100 s to -3.000 s",
-		"n2, service: the guarded service runs on n2, +3.150 s to +10.000 s; the service on n2 answers at the VIP, +3.160 s to +10.000 s; " +
-			"TWO SERVICES: on n1 and n2, for 6850 ms, +3.150 s to +10.000 s",
+		"n2, service: the guarded service is running on n2, +3.150 s to +10.000 s; the service on n2 answers at the VIP, " +
+			"+3.160 s to +10.000 s; " +
+			"TWO SERVICES: the guarded service is running on both n1 and n2, for 6850 ms, +3.150 s to +10.000 s",
 	}
 	if diff := cmp.Diff(want, inWords(swims(r)[1:2])); diff != "" {
 		t.Error(diff)
@@ -197,14 +200,15 @@ func says(t *testing.T, b *browser.Browser) {
 		two: [...document.querySelectorAll("#run3 rect.two")].map(r => r.getBoundingClientRect().width),
 		bold: document.querySelectorAll("main b").length,
 	}`)
-	if got.Title != "solovip lab: 2 of 5 runs showed what was expected." {
+	if got.Title != "solovip lab: 2 of 5 runs had the expected result." {
 		t.Errorf("title %q", got.Title)
 	}
 	want := []string{
-		"freeze " + goodRun().Text + " | PASS two holders 0 ms nobody 498 ms failover 3100 ms | SPLIT two holders 3001 ms nobody 0 ms | not played",
-		"vrrp-blocked " + splitRun().Text + " | FAIL two holders 3001 ms nobody 0 ms | not played | not played",
-		"power-off | not played | not played | not run 2 runs, 2 failed",
-		"two holders, in sum | 3001 ms | 3001 ms | 0 ms",
+		"freeze " + goodRun().Text + " | PASS two holders 0 ms unanswered 498 ms failover 3100 ms | SPLIT two holders 3001 ms " +
+			"unanswered 0 ms | not applicable",
+		"vrrp-blocked " + splitRun().Text + " | FAIL two holders 3001 ms unanswered 0 ms | not applicable | not applicable",
+		"power-off | not applicable | not applicable | not run 2 runs, 2 failed",
+		"total time with two holders | 3001 ms | 3001 ms | 0 ms",
 		"scenarios with two holders | 1 | 1 | 0",
 	}
 	if diff := cmp.Diff(want, got.Table); diff != "" {

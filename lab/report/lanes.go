@@ -106,7 +106,7 @@ func (r *Run) vipLanes(p part, node string) []swimLane {
 		{verify.ARP, drawHolds, "%s answers ARP for " + p.vip},
 	}, verify.Address, verify.ARP)}
 	if slices.ContainsFunc(p.Spans, func(s verify.Span) bool { return s.Source == verify.Gate }) {
-		lanes = append(lanes, r.lane("gate", node, p, []layer{{
+		lanes = append(lanes, r.lane("firewall", node, p, []layer{{
 			verify.Gate, drawHolds,
 			"the firewall of %s lets traffic for " + p.vip + " through",
 		}}))
@@ -116,7 +116,7 @@ func (r *Run) vipLanes(p part, node string) []swimLane {
 
 func (r *Run) serviceLane(h verify.History, node string) swimLane {
 	return r.lane("service", node, part{History: h}, []layer{
-		{verify.Service, drawHas, "the guarded service runs on %s"},
+		{verify.Service, drawHas, "the guarded service is running on %s"},
 		{verify.HTTP, drawHolds, "the service on %s answers HTTP at the VIP"},
 		{verify.UDP, drawHolds, "the service on %s answers at the VIP"},
 	}, verify.Service)
@@ -170,7 +170,8 @@ func saidLanes(all []netns.Said, p part, node string) []swimLane {
 			state.Bars = extend(state.Bars, bar{s.At, to, class, node + " says that it is " + s.State + what})
 		}
 		if s.Permission != "" && s.Remaining > 0 {
-			permission.Bars = extend(permission.Bars, bar{s.At, min(s.At+s.Remaining, p.End), drawSays, node + " says that it may hold" + what + ": " + s.Permission})
+			text := node + " says that it has permission to hold " + p.vip + ": " + s.Permission
+			permission.Bars = extend(permission.Bars, bar{s.At, min(s.At+s.Remaining, p.End), drawSays, text})
 		}
 	}
 	return slices.DeleteFunc([]swimLane{state, permission}, func(l swimLane) bool { return len(l.Bars) == 0 })

@@ -43,7 +43,7 @@ func (g group) takeovers() []time.Duration {
 
 // summary writes a row for each scenario and system. For times it shows the median, the 99th percentile and the worst.
 func summary(runs []*Run, row func(...string)) {
-	row("scenario", "system", "runs", "failed", "two holders", "nobody", "longest gap", "no service", "failover")
+	row("scenario", "system", "runs", "failed", "two holders", "unanswered", "longest gap", "no service", "failover")
 	for _, g := range groups(runs) {
 		failed := 0
 		var two, nobody, gap, unserved []time.Duration
@@ -95,7 +95,7 @@ func (r Ratio) share() float64 { return float64(r.of) / float64(r.to) }
 
 // String describes the comparison.
 func (r Ratio) String() string {
-	return fmt.Sprintf("%s: the median failover of %s is %.2f times that of %s (%s, %s)",
+	return fmt.Sprintf("%s: the median failover time of %s is %.2f times that of %s (%s versus %s)",
 		r.scenario, r.first, r.share(), r.second, millis(r.of), millis(r.to))
 }
 

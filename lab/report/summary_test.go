@@ -58,8 +58,9 @@ func TestRatioOfTakeovers(t *testing.T) {
 	}
 	var b strings.Builder
 	Printer{Out: &b}.Ratios(Ratios(runs, 1))
-	want := `power-off: the median failover of solovip lease is 0.69 times that of keepalived (2200 ms, 3200 ms): PASS
-failover: the median failover of solovip lease is 1.50 times that of solovip veto (3000 ms, 2000 ms): FAIL (at most 1.00 expected)
+	want := `power-off: the median failover time of solovip lease is 0.69 times that of keepalived (2200 ms versus 3200 ms): PASS
+failover: the median failover time of solovip lease is 1.50 times that of solovip veto (3000 ms versus 2000 ms): ` +
+		`FAIL (at most 1.00 expected)
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)

@@ -65,7 +65,7 @@ func (p Printer) Report(r *Run) {
 	p.line("%s", p.paint(bold, "== "+r.Name()+" =="))
 	p.line("%s", r.Text)
 	if r.Error != "" {
-		p.line("%s", p.paint(red, "the lab could not run it: "+r.Error))
+		p.line("%s", p.paint(red, "the lab could not run this scenario: "+r.Error))
 		return
 	}
 	p.line("")
@@ -122,7 +122,7 @@ func (p Printer) logs(r *Run) {
 		if r.Result.Dir != "" {
 			where = log.Path
 		}
-		p.line("last lines of %s (%s):", log.Host, where)
+		p.line("last log lines of %s (%s):", log.Host, where)
 		for _, text := range log.Tail {
 			p.line("%s", p.paint(faint, "    "+text))
 		}
@@ -143,7 +143,7 @@ func (p Printer) Table(runs []*Run) {
 }
 
 func each(runs []*Run, row func(...string)) {
-	row("scenario", "system", "two holders", "nobody", "no service", "failover", "at the end", "verdict")
+	row("scenario", "system", "two holders", "unanswered", "no service", "failover", "final holder", "verdict")
 	for _, r := range runs {
 		if r.Error != "" {
 			row(r.Scenario, r.System.String(), "-", "-", "-", "-", "-", "not run")

@@ -71,9 +71,10 @@ n2's firewall drops VRRP in both directions, but all other traffic passes; the V
       service ...........................###########################..................
               # answers for the VIP  ~ has it, but is silent  ! two holders  . does not have it  F fault  M fault ends  O command
 
-last lines of n2 (run with --keep for the full log):
+last log lines of n2 (run with --keep for the full log):
     no advert from n1
-vrrp-blocked, solovip lease: two holders 3001 ms, nobody 0 ms, holder at the end n1: FAIL (waited 2s in vain: n1 sings; two holders for 3001 ms, at most 0 ms expected)
+vrrp-blocked, solovip lease: two holders 3001 ms, VIP unanswered 0 ms, final holder n1: ` +
+		`FAIL (waited 2s in vain: n1 sings; two nodes held the VIP for 3001 ms, but at most 0 ms was expected)
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)
@@ -101,7 +102,7 @@ func TestBriefReport(t *testing.T) {
 	out := Printer{Out: &b, Progress: &b, Brief: true}
 	out.Step(good, verify.Mark{Kind: verify.Fault, Text: "power off n1"})
 	out.Report(good)
-	want := "vrrp-blocked, solovip lease: two holders 0 ms, nobody 0 ms, holder at the end n1: PASS\n"
+	want := "vrrp-blocked, solovip lease: two holders 0 ms, VIP unanswered 0 ms, final holder n1: PASS\n"
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)
 	}
@@ -123,10 +124,10 @@ func TestTableStandsSideBySide(t *testing.T) {
 	var b strings.Builder
 	Printer{Out: &b}.Table([]*Run{good, beside, broken})
 	want := `
-      scenario         system  two holders  nobody  no service  failover  at the end  verdict
-  vrrp-blocked  solovip lease         0 ms    0 ms        0 ms         -          n1     PASS
-  vrrp-blocked     keepalived      3001 ms    0 ms        0 ms         -          n1    SPLIT
-     power-off   solovip veto            -       -           -         -           -  not run
+      scenario         system  two holders  unanswered  no service  failover  final holder  verdict
+  vrrp-blocked  solovip lease         0 ms        0 ms        0 ms         -            n1     PASS
+  vrrp-blocked     keepalived      3001 ms        0 ms        0 ms         -            n1    SPLIT
+     power-off   solovip veto            -           -           -         -             -  not run
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)
@@ -139,12 +140,12 @@ func TestComparison(t *testing.T) {
 	var b strings.Builder
 	Printer{Out: &b}.Compare(append(samples(), again))
 	want := `
-    two holders / nobody, ms  solovip lease  keepalived  solovip veto
-                      freeze        0 / 700    3001 / 0             -
-                vrrp-blocked  3001 / 0 FAIL           -             -
-                   power-off              -           -       not run
-         two holders, in sum        3001 ms     3001 ms          0 ms
-  scenarios with two holders              1           1             0
+  ms with two holders / ms with the VIP unanswered  solovip lease  keepalived  solovip veto
+                                            freeze        0 / 700    3001 / 0             -
+                                      vrrp-blocked  3001 / 0 FAIL           -             -
+                                         power-off              -           -       not run
+                       total time with two holders        3001 ms     3001 ms          0 ms
+                        scenarios with two holders              1           1             0
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)
@@ -161,8 +162,8 @@ func TestTableOfRepetitions(t *testing.T) {
 	var b strings.Builder
 	Printer{Out: &b}.Table([]*Run{took(1, 3*ms), took(2, 1*ms), took(3, 2*ms), failed})
 	want := `
-   scenario         system  runs  failed  two holders    nobody  longest gap  no service  failover
-  power-off  solovip lease     4       1     0/0/0 ms  2/9/9 ms     0/0/0 ms  5/18/18 ms  2/9/9 ms
+   scenario         system  runs  failed  two holders  unanswered  longest gap  no service  failover
+  power-off  solovip lease     4       1     0/0/0 ms    2/9/9 ms     0/0/0 ms  5/18/18 ms  2/9/9 ms
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Error(diff)

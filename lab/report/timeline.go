@@ -81,7 +81,7 @@ func (r *Run) seen(p part, zero time.Duration) []entry {
 		verify.ARP:     {"%s answers for " + p.vip, "%s stops answering for " + p.vip},
 		verify.Address: {"the kernel of %s has " + p.vip, "the kernel of %s no longer has " + p.vip},
 		verify.UDP:     {"the service on %s answers at " + p.vip, "the service on %s stops answering at " + p.vip},
-		verify.Service: {"the service on %s is started", "the service on %s has stopped"},
+		verify.Service: {"the service on %s has started", "the service on %s has stopped"},
 	}
 	for _, span := range join(p.Spans) {
 		text, ok := words[span.Source]
@@ -103,7 +103,8 @@ func (r *Run) seen(p part, zero time.Duration) []entry {
 		}
 	}
 	for _, gap := range p.Blind {
-		add(gap.From, faint, fmt.Sprintf("the lab was held up for %d ms (%s)", (gap.To-gap.From).Milliseconds(), gap.Source))
+		add(gap.From, faint, fmt.Sprintf("the lab stalled for %d ms, and made no %s observations in that time",
+			(gap.To-gap.From).Milliseconds(), gap.Source))
 	}
 	return entries
 }
@@ -119,7 +120,7 @@ func (r *Run) split(s verify.Split, vip string) string {
 	what := map[verify.Source]string{
 		verify.ARP:     "TWO HOLDERS: %s and %s both answer for " + vip + ", for %d ms",
 		verify.Address: "TWO HOLDERS: the kernels of %s and %s both have " + vip + ", for %d ms",
-		verify.Service: "TWO SERVICES: on %s and %s, for %d ms",
+		verify.Service: "TWO SERVICES: the guarded service is running on both %s and %s, for %d ms",
 	}[s.Source]
 	if !r.counts(s.Source) {
 		what = "the kernels of %s and %s both have " + vip + ", for %d ms, but its traffic is blocked on one of them"

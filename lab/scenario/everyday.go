@@ -73,35 +73,41 @@ func hostFaults() []kind {
 		{"calm", "nothing happens", lasts},
 		{"reboot-holder", "the holder reboots cleanly", shut("n1") + lasts + "power-on n1"},
 		{"reboot-backup", "the backup reboots cleanly", shut("n2") + lasts + "power-on n2"},
-		{"reboot-witness", "the witness or the store reboots cleanly", shut("w1") + lasts + "power-on w1"},
-		{"reboot-backup-witness", "the backup reboots cleanly, and a second later the witness", shut("n2") + "hold 1s; " + shut("w1") + lasts + boot},
-		{"reboot-witness-backup", "the witness reboots cleanly, and a second later the backup", shut("w1") + "hold 1s; " + shut("n2") + lasts + boot},
-		{"reboot-both-at-once", "backup and witness reboot cleanly, at once", shut("n2", "w1") + lasts + boot},
-		{"reboot-witness-holder", "the witness reboots cleanly, and a second later the holder", shut("w1") + "hold 1s; " + shut("n1") + lasts + "power-on w1; power-on n1"},
+		{"reboot-witness", "the witness (or the object store) reboots cleanly", shut("w1") + lasts + "power-on w1"},
+		{"reboot-backup-witness", "the backup reboots cleanly, and the witness does so a second later",
+			shut("n2") + "hold 1s; " + shut("w1") + lasts + boot},
+		{"reboot-witness-backup", "the witness reboots cleanly, and the backup does so a second later",
+			shut("w1") + "hold 1s; " + shut("n2") + lasts + boot},
+		{"reboot-both-at-once", "the backup and the witness reboot cleanly at the same time", shut("n2", "w1") + lasts + boot},
+		{"reboot-witness-holder", "the witness reboots cleanly, and the holder does so a second later",
+			shut("w1") + "hold 1s; " + shut("n1") + lasts + "power-on w1; power-on n1"},
 		{"power-holder", "the holder loses power", "power-off n1" + lasts + "power-on n1"},
-		{"power-backup-witness", "backup and witness lose power", "power-off n2; power-off w1" + lasts + boot},
-		{"power-holder-witness", "holder and witness lose power", "power-off n1; power-off w1" + lasts + "power-on w1; power-on n1"},
-		{"pause-holder", "the holder is paused, and its clock goes on", "freeze n1; mute n1" + lasts + "unmute n1; thaw n1"},
+		{"power-backup-witness", "the backup and the witness lose power", "power-off n2; power-off w1" + lasts + boot},
+		{"power-holder-witness", "the holder and the witness lose power",
+			"power-off n1; power-off w1" + lasts + "power-on w1; power-on n1"},
+		{"pause-holder", "the holder is paused while its clock keeps running", "freeze n1; mute n1" + lasts + "unmute n1; thaw n1"},
 		{"pause-holder-short", "the holder is paused for 2.5 s", "freeze n1; mute n1; hold 2.5s; unmute n1; thaw n1"},
-		{"disks-stall", "writes hang on all three hosts", stall + lasts + mend},
-		{"disks-stall-power", "writes hang on all three hosts, and the holder loses power", stall + holderDies + mend},
+		{"disks-stall", "disk writes hang on all three hosts", stall + lasts + mend},
+		{"disks-stall-power", "disk writes hang on all three hosts, and the holder loses power", stall + holderDies + mend},
 		{"disks-full-power", "the disks of both nodes are full, and the holder loses power", "fill-disk n1; fill-disk n2" + holderDies + "mend-disk n1; mend-disk n2"},
 		{"memory-short", "all three hosts are short of memory", short + lasts},
 		{"memory-short-power", "all three hosts are short of memory, and the holder loses power", short + holderDies},
-		{"service-fails", "the holder's service is killed, and repaired later", "kill-service n1" + lasts + "start-service n1"},
+		{"service-fails", "the holder's service is killed, and started again later", "kill-service n1" + lasts + "start-service n1"},
 	}
 }
 
 // networkFaults returns what happens to the one network.
 func networkFaults() []kind {
 	return []kind{
-		{"port-holder", "the holder's port is dead, with carrier", "mute n1" + lasts + "unmute n1"},
-		{"port-holder-deaf", "the holder's port carries nothing to it", "mute n1 in" + lasts + "unmute n1"},
-		{"router-away", "the default router is away", "mute r1" + lasts + "unmute r1"},
+		{"port-holder", "the holder's switch port forwards nothing, but the link stays up", "mute n1" + lasts + "unmute n1"},
+		{"port-holder-deaf", "the holder's switch port drops all traffic to the holder", "mute n1 in" + lasts + "unmute n1"},
+		{"router-away", "the default router is unreachable", "mute r1" + lasts + "unmute r1"},
 		{"blips", "the switch forwards nothing for 2.5 s, twice", "switch-off; hold 2.5s; switch-on; hold 10s; switch-off; hold 2.5s; switch-on"},
 		{"loss", "30 % of the packets between the members are lost", "drop n2 30% of ip with n1; drop w1 30% of ip" + lasts + "allow n2; allow w1"},
-		{"slow-witness", "a round trip to the witness or the store takes 0.6 s", "slow-link w1 600ms" + lasts + "mend-link w1"},
-		{"slow-witness-power", "a round trip to the witness or the store takes 0.6 s, and the holder loses power", "slow-link w1 600ms" + holderDies + "mend-link w1"},
+		{"slow-witness", "a round trip to the witness (or the object store) takes 0.6 s",
+			"slow-link w1 600ms" + lasts + "mend-link w1"},
+		{"slow-witness-power", "a round trip to the witness (or the object store) takes 0.6 s, and the holder loses power",
+			"slow-link w1 600ms" + holderDies + "mend-link w1"},
 		{"adverts-dropped", "the backup's firewall drops adverts", "drop n2 vrrp in" + lasts + "allow n2"},
 	}
 }
@@ -111,11 +117,16 @@ func managedFaults() []kind {
 	return []kind{
 		{"mgmt-switch", "the management switch forwards nothing", "switch-off eth1" + lasts + "switch-on eth1"},
 		{"mgmt-switch-power", "the management switch loses power", "unplug n1 eth1; unplug n2 eth1; unplug w1" + lasts + "plug n1 eth1; plug n2 eth1; plug w1"},
-		{"mgmt-port-holder", "two networks; the holder's port to the clients is dead, with carrier", "mute n1 eth0" + lasts + "unmute n1"},
-		{"mgmt-port-holder-deaf", "two networks; the holder's port to the clients carries nothing to it", "mute n1 eth0 in" + lasts + "unmute n1"},
-		{"mgmt-port-holder-dumb", "two networks; the holder's port to the clients carries nothing from it", "mute n1 eth0 out" + lasts + "unmute n1"},
-		{"mgmt-port-backup", "two networks; the backup's port to the clients is dead, with carrier", "mute n2 eth0" + lasts + "unmute n2"},
-		{"mgmt-port-backup-deaf", "two networks; the backup's port to the clients carries nothing to it", "mute n2 eth0 in" + lasts + "unmute n2"},
+		{"mgmt-port-holder", "with a separate management network, the holder's client-side switch port forwards nothing, " +
+			"but the link stays up", "mute n1 eth0" + lasts + "unmute n1"},
+		{"mgmt-port-holder-deaf", "with a separate management network, " +
+			"the holder's client-side switch port drops all traffic to the holder", "mute n1 eth0 in" + lasts + "unmute n1"},
+		{"mgmt-port-holder-dumb", "with a separate management network, " +
+			"the holder's client-side switch port drops all traffic from the holder", "mute n1 eth0 out" + lasts + "unmute n1"},
+		{"mgmt-port-backup", "with a separate management network, the backup's client-side switch port forwards nothing, " +
+			"but the link stays up", "mute n2 eth0" + lasts + "unmute n2"},
+		{"mgmt-port-backup-deaf", "with a separate management network, " +
+			"the backup's client-side switch port drops all traffic to the backup", "mute n2 eth0 in" + lasts + "unmute n2"},
 	}
 }
 

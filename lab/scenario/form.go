@@ -62,7 +62,8 @@ func fill[T any](r *reader, l line, f form, known slots[T], v *T) {
 		}
 		for _, name := range p.words {
 			if len(rest) == 0 {
-				r.fail(l, l.end(), "write: "+string(f), "%s ends where %s should stand", quote(f.keyword()), means(name, known))
+				r.fail(l, l.end(), "the syntax is: "+string(f), "the %s line is incomplete: expected %s",
+					quote(f.keyword()), means(name, known))
 				return
 			}
 			if !fillOne(r, l, rest[0], f, name, known, v) {
@@ -72,7 +73,7 @@ func fill[T any](r *reader, l line, f form, known slots[T], v *T) {
 		}
 	}
 	if len(rest) > 0 {
-		r.fail(l, rest[0], "write: "+string(f), "%s is too much", quote(rest[0].text))
+		r.fail(l, rest[0], "the syntax is: "+string(f), "unexpected extra word %s", quote(rest[0].text))
 	}
 }
 
@@ -97,7 +98,7 @@ func fillOne[T any](r *reader, l line, w word, f form, name string, known slots[
 	s, isSlot := known[name]
 	if !isSlot {
 		if w.text != name {
-			r.fail(l, w, "write: "+string(f), "%s stands where %s should stand", quote(w.text), quote(name))
+			r.fail(l, w, "the syntax is: "+string(f), "expected %s here, but found %s", quote(name), quote(w.text))
 			return false
 		}
 		return true

@@ -90,11 +90,11 @@ func name[T any, W ~string](means string, words func(*Scenario) []string, of fun
 // length is a slot for a time.
 func length[T any](of func(*T) *time.Duration) slot[T] {
 	return slot[T]{
-		means: "a time",
+		means: "a valid duration",
 		set: func(v *T, word string) string {
 			d, err := time.ParseDuration(word)
 			if err != nil || d <= 0 || d > 24*time.Hour {
-				return "write a number and a unit, as in 250ms, 1.5s or 2m"
+				return "use a positive number and a unit, such as 250ms, 1.5s or 2m (at most 24h)"
 			}
 			*of(v) = d
 			return ""
@@ -137,7 +137,7 @@ func stepSlots() slots[Step] {
 	return slots[Step]{
 		"HOST":    name("a host", hostsOf(), host),
 		"NODE":    name("a node", hostsOf(Node), host),
-		"ETCD":    name("a member of the etcd", hostsOf(Etcd), host),
+		"ETCD":    name("an etcd member", hostsOf(Etcd), host),
 		"PEER":    name("a host", hostsOf(), func(s *Step) *string { return &s.Peer }),
 		"TRAFFIC": name("a kind of traffic", oneOf(VRRPAdverts, MeshTraffic, WitnessTraffic, IPTraffic, ARPTraffic, AllTraffic, UnaskedTraffic), func(s *Step) *Traffic { return &s.Traffic }),
 		"WAY":     name("a direction", oneOf(In, Out), func(s *Step) *Way { return &s.Way }),
@@ -167,7 +167,7 @@ func claims(s *Scenario) []string {
 
 // quoted is a slot for any text.
 func quoted(of func(*Step) *string) slot[Step] {
-	s := name("a text in double quotes", nil, of)
+	s := name("a string in double quotes", nil, of)
 	s.get = func(step *Step) string { return strconv.Quote(*of(step)) }
 	return s
 }
@@ -175,7 +175,7 @@ func quoted(of func(*Step) *string) slot[Step] {
 // share is a slot for a percentage of the traffic.
 func share() slot[Step] {
 	return slot[Step]{
-		means: "a share, as in 30%",
+		means: "a percentage, such as 30%",
 		words: func(*Scenario) []string {
 			var all []string
 			for n := 1; n < 100; n++ {
@@ -202,11 +202,11 @@ const maxJump = 10 * 365 * 24 * time.Hour
 // jump is a slot for the distance and direction in which the wall clock jumps.
 func jump() slot[Step] {
 	return slot[Step]{
-		means: "a jump of the clock",
+		means: "a valid clock jump",
 		set: func(s *Step, word string) string {
 			d, err := time.ParseDuration(word)
 			if err != nil || d == 0 || d.Abs() > maxJump || !strings.ContainsAny(word[:1], "+-") {
-				return "write a sign, a number and a unit, as in +24h or -5s, at most ten years of 8760h"
+				return "use a sign, a number and a unit, such as +24h or -5s (at most 87600h, which is ten years)"
 			}
 			s.For = d
 			return ""
@@ -272,10 +272,10 @@ const (
 func topologySlots() slots[topologyLine] {
 	return slots[topologyLine]{
 		"NAME": {
-			means: "a name",
+			means: "a valid name",
 			set: func(l *topologyLine, word string) string {
 				if strings.Trim(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") != "" || len(word) > maxName {
-					return fmt.Sprintf("write at most %d letters, digits and underscores", maxName)
+					return fmt.Sprintf("use at most %d letters, digits and underscores", maxName)
 				}
 				l.name, l.host.Name, l.claim.Name = word, word, word
 				return ""
@@ -287,11 +287,11 @@ func topologySlots() slots[topologyLine] {
 		"NUMBER":  number("a priority", 254, func(l *topologyLine) *int { return &l.number }),
 		"COUNT":   number("a number of addresses", maxExtra, func(l *topologyLine) *int { return &l.claim.Extra }),
 		"VIP": {
-			means: "an address with the length of its network",
+			means: "an address with a prefix length",
 			set: func(l *topologyLine, word string) string {
 				vip, err := netip.ParsePrefix(word)
 				if err != nil || vip.Addr().Is4In6() {
-					return "write it as in 10.77.0.100/24 or fd00:77::100/64"
+					return "use a form such as 10.77.0.100/24 or fd00:77::100/64"
 				}
 				l.claim.VIP = vip
 				return ""
@@ -311,7 +311,7 @@ func address[T any](of func(*T) *netip.Addr) slot[T] {
 		set: func(v *T, word string) string {
 			addr, err := netip.ParseAddr(word)
 			if err != nil || !addr.Is4() {
-				return "write an IPv4 address, as in 10.77.0.11"
+				return "use an IPv4 address, such as 10.77.0.11"
 			}
 			*of(v) = addr
 			return ""
@@ -332,7 +332,7 @@ func number[T any](means string, most int, of func(*T) *int) slot[T] {
 		set: func(v *T, word string) string {
 			n, err := strconv.Atoi(word)
 			if err != nil || n < 1 || n > most {
-				return fmt.Sprintf("write a number from 1 to %d", most)
+				return fmt.Sprintf("use a number from 1 to %d", most)
 			}
 			*of(v) = n
 			return ""
@@ -405,7 +405,7 @@ const claimForm form = "claim CLAIM"
 // ledger is a slot for the entries in the nodes' ledgers of fencings.
 func ledger() slot[verify.Expect] {
 	return slot[verify.Expect]{
-		means: "what ledgers of fencings hold",
+		means: "a list of expected fencings",
 		set: func(e *verify.Expect, word string) string {
 			entries := strings.Split(word, ",")
 			slices.Sort(entries)
@@ -414,7 +414,7 @@ func ledger() slot[verify.Expect] {
 			}
 			for _, entry := range entries {
 				if node, cause, ok := strings.Cut(entry, ":"); !ok || node == "" || cause == "" {
-					return `write NODE:CAUSE with commas between, or "none"`
+					return `use NODE:CAUSE entries separated by commas, or "none"`
 				}
 			}
 			return ""
@@ -432,7 +432,7 @@ func changes() slot[verify.Expect] {
 			}
 			n, err := strconv.Atoi(word)
 			if err != nil || n < 1 || n > maxSteps {
-				return `write how often the holder changes, or "none"`
+				return `specify how many times the holder should change, or "none"`
 			}
 			e.Moves = n
 			return ""

@@ -21,11 +21,11 @@ func MatrixPeers() []string { return []string{"n2", "w1", "c1"} }
 func Meaningless(traffic Traffic, peer string) string {
 	switch {
 	case peer == "c1" && traffic != ARPTraffic && traffic != AllTraffic:
-		return "a client has no part in it"
+		return "clients do not send or receive this kind of traffic"
 	case peer == "w1" && traffic == VRRPAdverts:
-		return "a witness says nothing in VRRP"
+		return "a witness does not take part in VRRP"
 	case peer == "n2" && traffic == WitnessTraffic:
-		return "nodes ask the witness, not each other"
+		return "nodes send witness requests only to the witness, not to each other"
 	}
 	return ""
 }
@@ -53,7 +53,7 @@ func blocked(traffic Traffic, way Way, peer string) Scenario {
 	const lasts = 8 * time.Second // more than two master-down intervals
 	return Scenario{
 		Name:  fmt.Sprintf("block-%s-%s", traffic, between),
-		Text:  block.String() + " for 8 s; nothing may change",
+		Text:  block.String() + " for 8 s; the holder should not change",
 		Hosts: TwoNodes(), Claims: usualClaims(),
 		Steps: append(begin("n1"),
 			block,

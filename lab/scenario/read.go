@@ -64,7 +64,8 @@ const maxText = 1 << 18
 func Parse(file, text string) (Scenario, error) {
 	r := reader{file: file, rank: -1, said: map[string]bool{}}
 	if len(text) > maxText {
-		return Scenario{}, ParseErrors{{File: file, Line: 1, Col: 1, Text: fmt.Sprintf("the file has more than %d bytes", maxText)}}
+		return Scenario{}, ParseErrors{{File: file, Line: 1, Col: 1, Text: fmt.Sprintf("the file is too large: "+
+			"a scenario file can have at most %d bytes", maxText)}}
 	}
 	for i, raw := range strings.Split(text, "\n") {
 		r.line(newLine(i+1, strings.TrimSuffix(raw, "\r")))
@@ -172,9 +173,9 @@ func (r *reader) fail(l line, w word, remedy, format string, args ...any) {
 
 // unknown reports a word that is not among the allowed ones.
 func (r *reader) unknown(l line, w word, means string, words []string) {
-	remedy := "write one of: " + strings.Join(words, ", ")
+	remedy := "use one of: " + strings.Join(words, ", ")
 	if len(words) == 0 {
-		remedy = "the topology has none"
+		remedy = "declare one in the topology section first"
 	}
 	if near := nearest.Word(w.text, words); near != "" {
 		remedy = "did you mean " + quote(near) + "?"
@@ -185,7 +186,8 @@ func (r *reader) unknown(l line, w word, means string, words []string) {
 func (r *reader) line(l line) {
 	for i, c := range l.raw {
 		if c == utf8.RuneError || unicode.IsControl(c) && c != '\t' {
-			r.fail(l, word{"", utf8.RuneCountInString(l.raw[:i]) + 1}, "write plain text in UTF-8", "a character that is no text")
+			r.fail(l, word{"", utf8.RuneCountInString(l.raw[:i]) + 1}, "save the file as plain UTF-8 text",
+				"the line contains a control character or invalid UTF-8")
 			return
 		}
 	}
@@ -206,7 +208,7 @@ func (r *reader) begin(l line) {
 	rank := slices.Index(sections(), w.text)
 	if rank < 0 {
 		if r.knownInside(w.text) {
-			r.fail(l, w, "indent the line", "%s belongs into a section", quote(w.text))
+			r.fail(l, w, "indent the line", "%s can only be used inside a section", quote(w.text))
 			return
 		}
 		r.section = ""
@@ -216,9 +218,10 @@ func (r *reader) begin(l line) {
 	again := slices.Contains([]string{configureSection, fileSection, expectSection}, w.text)
 	switch {
 	case r.said[w.text] && !again:
-		r.fail(l, w, "take one of them out", "%s is there twice", quote(w.text))
+		r.fail(l, w, "remove one of the two sections, or merge them", "the section %s appears twice", quote(w.text))
 	case rank < r.rank:
-		r.fail(l, w, "the order is: "+strings.Join(sections(), ", "), "%s stands too late", quote(w.text))
+		r.fail(l, w, "put the sections in this order: "+strings.Join(sections(), ", "), "the section %s is out of order",
+			quote(w.text))
 	case r.rank < 0 && rank > 0:
 		r.fail(l, w, "begin the file with: scenario NAME", "the scenario has no name")
 	}
@@ -232,7 +235,7 @@ func (r *reader) begin(l line) {
 		r.name(l)
 	case textSection:
 		if r.scenario.Text = l.rest; l.rest == "" {
-			r.fail(l, l.end(), "say in one line what happens", "the text is missing")
+			r.fail(l, l.end(), "describe on this line what happens in the scenario", `the description after "text" is missing`)
 		}
 	case configureSection:
 		r.configure(l)
@@ -242,7 +245,8 @@ func (r *reader) begin(l line) {
 		r.beginExpect(l)
 	default:
 		if len(l.words) > 1 {
-			r.fail(l, l.words[1], "write it in a line of its own, indented", "%s is too much", quote(l.words[1].text))
+			r.fail(l, l.words[1], "move the rest of the line to an indented line of its own",
+				"unexpected word %s after the section name", quote(l.words[1].text))
 		}
 	}
 }
@@ -261,9 +265,10 @@ func (r *reader) name(l line) {
 	const letters = "abcdefghijklmnopqrstuvwxyz0123456789-"
 	switch {
 	case len(l.words) != 2:
-		r.fail(l, l.end(), "write: scenario NAME", "one word for the name is needed")
+		r.fail(l, l.end(), "the syntax is: scenario NAME", "the name of the scenario must be exactly one word")
 	case strings.Trim(l.words[1].text, letters) != "" || len(l.words[1].text) > 60:
-		r.fail(l, l.words[1], "write small letters, digits and hyphens", "%s is not a name for a scenario", quote(l.words[1].text))
+		r.fail(l, l.words[1], "use at most 60 lower-case letters, digits and hyphens", "%s is not a valid scenario name",
+			quote(l.words[1].text))
 	default:
 		r.scenario.Name = l.words[1].text
 	}
@@ -289,17 +294,18 @@ func (r *reader) inside(l line) {
 	case expectSection:
 		r.expectLine(l)
 	case fileSection:
-		r.fail(l, l.words[0], "begin each line with a bar: | "+l.words[0].text, "the lines of a file begin with a bar")
+		r.fail(l, l.words[0], "add a vertical bar, as in: | "+l.words[0].text, `each line in a "file" section must begin with "|"`)
 	default:
 		if len(r.mistakes) == 0 {
-			r.fail(l, l.words[0], "begin one with: "+strings.Join(sections(), ", "), "the line stands in no section")
+			r.fail(l, l.words[0], "start a section above it: "+strings.Join(sections(), ", "),
+				"this indented line is not inside a section that accepts indented lines")
 		}
 	}
 }
 
 func (r *reader) topology(l line) {
 	var t topologyLine
-	f, ok := r.form(l, "a line of a topology", topologyForms())
+	f, ok := r.form(l, "a keyword of the topology section", topologyForms())
 	if !ok {
 		return
 	}
@@ -309,7 +315,8 @@ func (r *reader) topology(l line) {
 	case !isHost && len(s.Hosts) == 0:
 		s.Hosts, r.said["hosts"] = TwoNodes(), true
 	case isHost && r.said["hosts"]:
-		r.fail(l, l.words[0], "write the hosts first, and all of them", "%s stands too late", quote(l.words[0].text))
+		r.fail(l, l.words[0], "declare all hosts at the top of the topology section",
+			"this %s line must come before the lines that do not declare a host", quote(l.words[0].text))
 	}
 	before := len(r.mistakes)
 	fill(r, l, f, topologySlots(), &t)
@@ -319,7 +326,7 @@ func (r *reader) topology(l line) {
 	switch keyword := f.keyword(); keyword {
 	case "claim":
 		if slices.ContainsFunc(s.Claims, func(c Claim) bool { return c.Name == t.name }) {
-			r.fail(l, l.words[1], "give each resource group a name of its own", "%s is there twice", quote(t.name))
+			r.fail(l, l.words[1], "give each resource group a unique name", "the resource group %s is declared twice", quote(t.name))
 		}
 		s.Claims = append(s.Claims, t.claim)
 	case "group":
@@ -331,7 +338,7 @@ func (r *reader) topology(l line) {
 	default:
 		t.host.Role, t.host.Priority = Role(keyword), uint8(t.number) // at most 254
 		if _, twice := s.host(t.name); twice {
-			r.fail(l, l.words[1], "give each host a name of its own", "%s is there twice", quote(t.name))
+			r.fail(l, l.words[1], "give each host a unique name", "the host %s is declared twice", quote(t.name))
 		}
 		s.Hosts = append(s.Hosts, t.host)
 	}
@@ -373,7 +380,7 @@ func (r *reader) step(l line) {
 	}
 	r.scenario.Steps = append(r.scenario.Steps, steps...)
 	if len(r.scenario.Steps) > maxSteps {
-		r.fail(l, l.words[0], "make two scenarios of it", "there are more than %d steps", maxSteps)
+		r.fail(l, l.words[0], "split it into two scenarios", "the scenario has more than %d steps", maxSteps)
 	}
 }
 

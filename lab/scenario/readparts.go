@@ -13,7 +13,7 @@ func (r *reader) configure(l line) {
 	if i := slices.IndexFunc(systems, func(w word) bool { return w.text == "on" }); i >= 0 {
 		systems, nodes = systems[:i], systems[i+1:]
 		if len(nodes) == 0 {
-			r.fail(l, l.end(), "write: configure [SYSTEM...] on NODE...", "no node is named")
+			r.fail(l, l.end(), "the syntax is: configure [SYSTEM...] on NODE...", `"on" must be followed by at least one node`)
 		}
 	}
 	r.setting.Systems = r.readSystems(l, systems)
@@ -42,7 +42,7 @@ func (r *reader) readSystems(l line, words []word) []System {
 		case !slices.Contains(Systems(), system):
 			r.unknown(l, w, "a system", oneOf(Systems()...)(nil))
 		case slices.Contains(systems, system):
-			r.fail(l, w, "name it once", "%s is there twice", quote(w.text))
+			r.fail(l, w, "remove the duplicate", "the system %s is listed twice", quote(w.text))
 		default:
 			systems = append(systems, system)
 		}
@@ -60,7 +60,8 @@ func (r *reader) configureLine(l line) {
 	case !slices.Contains(blocks, w.text):
 		r.unknown(l, w, "a block", blocks)
 	case l.rest == "":
-		r.fail(l, l.end(), "write: BLOCK KEYWORD VALUE...", "%s ends where a line of configuration should stand", quote(w.text))
+		r.fail(l, l.end(), "the syntax is: BLOCK KEYWORD VALUE...", "the block name %s must be followed by a line of configuration",
+			quote(w.text))
 	default:
 		set := r.setting
 		set.Systems, set.Nodes = slices.Clone(set.Systems), slices.Clone(set.Nodes)
@@ -72,7 +73,7 @@ func (r *reader) configureLine(l line) {
 // beginFile starts the complete configuration file of a node: file SYSTEM on NODE.
 func (r *reader) beginFile(l line) {
 	if len(l.words) != 4 || l.words[2].text != "on" {
-		r.fail(l, l.end(), "write: file SYSTEM on NODE", "a file is that of one system on one node")
+		r.fail(l, l.end(), "the syntax is: file SYSTEM on NODE", `a "file" line must name exactly one system and one node`)
 		return
 	}
 	systems := r.readSystems(l, l.words[1:2])
@@ -80,7 +81,8 @@ func (r *reader) beginFile(l line) {
 		return
 	}
 	if _, twice := r.scenario.File(systems[0], l.words[3].text); twice {
-		r.fail(l, l.words[0], "take one of them out", "the file of %s on %s is there twice", systems[0], l.words[3].text)
+		r.fail(l, l.words[0], "remove one of the two sections", "there are two file sections for %s on %s",
+			systems[0], l.words[3].text)
 	}
 	r.scenario.Files = append(r.scenario.Files, File{System: systems[0], Node: l.words[3].text})
 }
@@ -88,7 +90,8 @@ func (r *reader) beginFile(l line) {
 func (r *reader) fileLine(l line) {
 	n := len(r.scenario.Files)
 	if r.section != fileSection || n == 0 {
-		r.fail(l, l.words[0], "begin one with: file SYSTEM on NODE", "a line with a bar stands in no file")
+		r.fail(l, l.words[0], "start a file section above it: file SYSTEM on NODE",
+			`a line that begins with "|" is only allowed in a file section`)
 		return
 	}
 	r.scenario.Files[n-1].Text += l.barred + "\n"
@@ -101,12 +104,12 @@ func (r *reader) beginExpect(l line) {
 		delete(r.said, f.keyword())
 	}
 	if len(l.words) < 2 {
-		r.fail(l, l.end(), "write: expect SYSTEM...", "no system is named")
+		r.fail(l, l.end(), "the syntax is: expect SYSTEM...", `"expect" must be followed by at least one system`)
 	}
 	r.systems = r.readSystems(l, l.words[1:])
 	for i, system := range r.systems {
 		if r.scenario.On(system) {
-			r.fail(l, l.words[i+1], "take one of them out", "what is expected of %s is there twice", system)
+			r.fail(l, l.words[i+1], "list each system in only one expect section", "there are two expect sections for %s", system)
 		}
 	}
 }
@@ -117,11 +120,11 @@ func (r *reader) expectLine(l line) {
 	case !ok:
 		return
 	case r.said[f.keyword()] && f != claimForm:
-		r.fail(l, l.words[0], "write: "+string(f), "%s is there twice", quote(f.keyword()))
+		r.fail(l, l.words[0], "the syntax is: "+string(f), "%s appears twice in this expect section", quote(f.keyword()))
 	case len(l.words) == 1:
-		r.fail(l, l.end(), "write: "+string(f), "%s says nothing", quote(f.keyword()))
+		r.fail(l, l.end(), "the syntax is: "+string(f), "%s needs a value", quote(f.keyword()))
 	case l.words[1].text == "never" && len(l.words) > 2:
-		r.fail(l, l.words[2], "write one of them", "%s contradicts never", quote(l.words[2].text))
+		r.fail(l, l.words[2], `use either "never" or a time limit`, `%s cannot be combined with "never"`, quote(l.words[2].text))
 	case f == claimForm:
 		r.expectOther(l)
 	case r.other < 0:
@@ -144,10 +147,12 @@ func (r *reader) expectOther(l line) {
 	switch {
 	case len(r.mistakes) > before:
 	case i == -1:
-		r.fail(l, l.words[1], "write it above, without this line", "%s is the first resource group", quote(about.Claim))
+		r.fail(l, l.words[1], "remove this line, and put that group's expectations at the top of the expect section",
+			"%s is the first resource group, which must not be named here", quote(about.Claim))
 	case i != r.other+1:
 		r.fail(l, l.words[1],
-			"list the resource groups in the same order as in the topology", "%s stands in the wrong place", quote(about.Claim))
+			"list the resource groups in the same order as in the topology", "the resource group %s is out of order",
+			quote(about.Claim))
 	default:
 		r.other, r.expect.Others = i, append(r.expect.Others, verify.Expect{})
 	}

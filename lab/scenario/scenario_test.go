@@ -85,18 +85,18 @@ func TestValidateNamesTheMistake(t *testing.T) {
 		want string
 	}{
 		{Step{Do: PowerOff, Host: "n9"}, `no host "n9"`},
-		{Step{Do: Cut, Host: "n1"}, "a host and a peer"},
+		{Step{Do: Cut, Host: "n1"}, "two different hosts"},
 		{Step{Do: Cut, Host: "n1", Peer: "n9"}, `no host "n9"`},
 		{Step{Do: Await, Event: Alone, Host: "n1"}, "a deadline"},
 		{Step{Do: Await, Event: "sings", Host: "n1", Within: time.Second}, "a known event"},
 		{Step{Do: Drop, Host: "n1", Traffic: "smoke"}, "a known kind of traffic"},
-		{Step{Do: Hold}, "a length"},
-		{Step{Do: Phase}, "a length"},
-		{Step{Do: Forge, Host: "c1"}, "a host and a length"},
-		{Step{Do: Clock}, "a jump of at most ten years"},
+		{Step{Do: Hold}, "a duration"},
+		{Step{Do: Phase}, "a duration"},
+		{Step{Do: Forge, Host: "c1"}, "a host and a duration"},
+		{Step{Do: Clock}, "a clock jump of at most ten years"},
 		{Step{Do: Handover}, "a host"},
 		{Step{Do: Handover, Host: "n1", Peer: "n9"}, `no host "n9"`},
-		{Step{Do: "dance"}, "unknown verb"},
+		{Step{Do: "dance"}, "unknown kind of step"},
 	}
 	for _, tt := range tests {
 		s, _ := Find("power-off")
@@ -125,20 +125,21 @@ func TestStepsReadAsSentences(t *testing.T) {
 		want string
 	}{
 		{Step{Do: Drop, Host: "n2", Traffic: VRRPAdverts, Way: In}, "n2's firewall drops VRRP coming in"},
-		{Step{Do: Drop, Host: "n2", Traffic: MeshTraffic, Peer: "w1"}, "n2's firewall drops the mesh, from and to w1"},
+		{Step{Do: Drop, Host: "n2", Traffic: MeshTraffic, Peer: "w1"}, "n2's firewall drops mesh traffic to and from w1"},
 		{Step{Do: PowerOff, Host: "n1"}, "power off n1"},
 		{Step{Do: Handover, Host: "n1"}, "on n1: solovip handover"},
 		{Step{Do: Handover, Host: "n1", Peer: "n2"}, "on n1: solovip handover --to n2"},
 		{Step{Do: Handover, Host: "n1", Claim: "VI_2", Peer: "n2"}, "on n1: solovip handover VI_2 --to n2"},
 		{Step{Do: StandbyOff, Host: "n1"}, "on n1: solovip standby off"},
-		{Step{Do: Forge, Host: "c1", For: time.Second}, "c1 forges adverts of priority 255 for 1s"},
+		{Step{Do: Forge, Host: "c1", For: time.Second}, "c1 sends forged adverts with priority 255 for 1s"},
 		{Step{Do: Clock, For: 24 * time.Hour}, "the wall clock of all hosts jumps forward by 24h"},
 		{Step{Do: Clock, For: -90 * time.Minute}, "the wall clock of all hosts jumps back by 1h30m"},
 		{Step{Do: Assign, Host: "n2"}, "put the VIP on n2 by hand"},
-		{Step{Do: EndService, Host: "n1"}, "kill the service of n1"},
-		{Step{Do: Freeze, Host: "n1"}, "freeze every daemon process of n1"},
-		{Step{Do: Cut, Host: "n1", Peer: "n2"}, "cut n1 and n2 at the switch"},
-		{Step{Do: Await, Event: Alone, Host: "n2", For: time.Second}, "await: n2 alone answers for the VIP for 1s"},
+		{Step{Do: EndService, Host: "n1"}, "kill the service on n1"},
+		{Step{Do: Freeze, Host: "n1"}, "freeze every daemon process on n1"},
+		{Step{Do: Cut, Host: "n1", Peer: "n2"}, "cut the connection between n1 and n2 at the switch"},
+		{Step{Do: Await, Event: Alone, Host: "n2", For: time.Second},
+			"wait until n2 is the only node that answers for the VIP (for 1s without a break)"},
 	}
 	for _, tt := range tests {
 		if got := tt.step.String(); got != tt.want {

@@ -164,27 +164,27 @@ func (s Step) String() string {
 		if s.Host == "" {
 			return "start all daemons"
 		}
-		return "start the daemons of " + s.Host
+		return "start the daemons on " + s.Host
 	case Stop:
 		return "stop " + s.Host + " cleanly"
 	case Kill, Freeze, Thaw:
-		return fmt.Sprintf("%s every daemon process of %s", s.Do, s.Host)
+		return fmt.Sprintf("%s every daemon process on %s", s.Do, s.Host)
 	case EndService:
-		return "kill the service of " + s.Host
+		return "kill the service on " + s.Host
 	case HangService:
-		return "hang the service of " + s.Host
+		return "make the service on " + s.Host + " hang"
 	case FlushRules:
-		return "flush all nftables rules of " + s.Host
+		return "flush all nftables rules on " + s.Host
 	case BreakService:
-		return "break the configuration of the service of " + s.Host
+		return "break the configuration of the service on " + s.Host
 	case Assign:
 		return "put the VIP on " + s.Host + " by hand"
 	case KillWorker:
-		return "kill the worker of " + s.Host
+		return "kill solovip's main (worker) process on " + s.Host
 	case FreezeWorker:
-		return "freeze the worker of " + s.Host
+		return "freeze solovip's main (worker) process on " + s.Host
 	case KillGuardian:
-		return "kill the supervisor of " + s.Host
+		return "kill solovip's supervisor process on " + s.Host
 	case Fill:
 		return "fill the disk of " + s.Host
 	case PowerOff:
@@ -196,19 +196,20 @@ func (s Step) String() string {
 	case SlowDisk, MendDisk, Load, Reclaim, Edit, Reload, Install, StartService, SlowLink, MendLink, Mute, Unmute, SwitchOff, SwitchOn:
 		return s.upkeep()
 	case Cut, Join:
-		return fmt.Sprintf("%s %s and %s at the switch", s.Do, s.Host, s.Peer)
+		verb := map[Verb]string{Cut: "cut", Join: "restore"}[s.Do]
+		return fmt.Sprintf("%s the connection between %s and %s at the switch", verb, s.Host, s.Peer)
 	case Block, Unblock:
 		return s.block()
 	case Drop:
 		return s.drop()
 	case Allow:
-		return s.Host + "'s firewall drops nothing any more"
+		return s.Host + "'s firewall stops dropping traffic"
 	case Wipe:
-		return "remove the data of " + s.Host
+		return "delete the daemon's stored state on " + s.Host
 	case Forge:
-		return fmt.Sprintf("%s forges adverts of priority 255 for %v", s.Host, s.For)
+		return fmt.Sprintf("%s sends forged adverts with priority 255 for %s", s.Host, duration(s.For))
 	case Lead:
-		return "make " + s.Host + " the leader of the etcd"
+		return "make " + s.Host + " the etcd leader"
 	case Handover, StandbyOn, StandbyOff, TakeOver, FenceNow, FenceClear, Take, MemberAdd, MemberRemove:
 		return s.order()
 	case Clock:
@@ -217,13 +218,13 @@ func (s Step) String() string {
 		}
 		return "the wall clock of all hosts jumps forward by " + duration(s.For)
 	case Phase:
-		return fmt.Sprintf("wait a random time of at most %v", s.For)
+		return fmt.Sprintf("wait for a random time of at most %s", duration(s.For))
 	case Await:
-		return "await: " + s.event()
+		return "wait until " + s.event()
 	case MarkReady:
 		return "ready"
 	case Hold:
-		return "hold for " + s.For.String()
+		return "wait for " + duration(s.For)
 	}
 	return string(s.Do)
 }
@@ -256,14 +257,14 @@ func (s Step) order() string {
 
 func (t Traffic) words() string {
 	return map[Traffic]string{
-		VRRPAdverts: "VRRP", MeshTraffic: "the mesh", WitnessTraffic: "witness traffic",
-		IPTraffic: "all IP", ARPTraffic: "ARP", AllTraffic: "everything", UnaskedTraffic: "what comes in unasked",
+		VRRPAdverts: "VRRP", MeshTraffic: "mesh traffic", WitnessTraffic: "witness traffic",
+		IPTraffic: "all IP traffic", ARPTraffic: "ARP", AllTraffic: "everything", UnaskedTraffic: "unsolicited incoming traffic",
 	}[t]
 }
 
 func (s Step) drop() string {
 	if s.Traffic == UnaskedTraffic {
-		return s.Host + "'s firewall starts with default rules: it rejects what comes in unasked"
+		return s.Host + "'s firewall starts with default rules, which reject unsolicited incoming traffic"
 	}
 	share := ""
 	if s.Percent > 0 {
@@ -278,14 +279,14 @@ func (s Step) drop() string {
 	case Both:
 	}
 	if s.Peer != "" {
-		text += ", from and to " + s.Peer
+		text += map[Way]string{Both: " to and from ", In: " from ", Out: " to "}[s.Way] + s.Peer
 	}
 	return text
 }
 
 func (s Step) block() string {
 	if s.Do == Unblock {
-		return fmt.Sprintf("the switch carries everything between %s and %s again", s.Host, s.Peer)
+		return fmt.Sprintf("the switch forwards all traffic between %s and %s again", s.Host, s.Peer)
 	}
 	text := "the switch drops " + s.Traffic.words()
 	switch s.Way {
@@ -305,15 +306,15 @@ func (s Step) cable() string {
 		host += " (" + s.Link + ")"
 	}
 	if s.Do == Flap {
-		return fmt.Sprintf("the cable of %s is loose for %v", host, s.For)
+		return fmt.Sprintf("the link of %s flaps for %s, as with a loose cable", host, duration(s.For))
 	}
 	return fmt.Sprintf(map[Verb]string{
-		Unplug: "unplug the cable of %s", Plug: "plug the cable of %s",
+		Unplug: "unplug the cable of %s", Plug: "plug the cable of %s back in",
 		LinkDown: "set the interface of %s down", LinkUp: "set the interface of %s up",
 		DeleteInterface: "delete the interface of %s", MakeInterface: "create the interface of %s again",
-		RenameInterface: "give the interface of %s another name", RegainName: "give the interface of %s its previous name",
-		LoseAddresses: "remove all addresses from the interface of %s", RegainAddress: "give %s its own address again",
-		ChangeAddress: "%s gets another address of its own",
+		RenameInterface: "rename the interface of %s", RegainName: "restore the original name of the interface of %s",
+		LoseAddresses: "remove all addresses from the interface of %s", RegainAddress: "restore the host address of %s",
+		ChangeAddress: "change the host address of %s",
 	}[s.Do], host)
 }
 
@@ -323,19 +324,20 @@ func (s Step) upkeep() string {
 	if s.Link != "" {
 		link = " (" + s.Link + ")"
 	}
+	way := map[Way]string{In: " to " + s.Host, Out: " from " + s.Host}[s.Way]
 	return map[Verb]string{
-		StartService: "start the service of " + s.Host,
-		SlowLink:     fmt.Sprintf("a round trip to %s takes %v longer", s.Host, s.For),
-		MendLink:     "the way to " + s.Host + " is as fast as before",
-		Mute:         fmt.Sprintf("the port of %s%s keeps its carrier, and forwards nothing%s", s.Host, link, map[Way]string{In: " to it", Out: " from it"}[s.Way]),
-		Unmute:       "the port of " + s.Host + " forwards again",
-		SwitchOff:    "the switch" + link + " forwards nothing",
-		SwitchOn:     "the switch" + link + " forwards again",
-		SlowDisk:     fmt.Sprintf("the disk of %s takes %v longer for each write", s.Host, s.For),
-		MendDisk:     "the disk of " + s.Host + " is as before",
-		Load:         fmt.Sprintf("%s asks the service as often as it can for %v", s.Host, s.For),
-		Reclaim:      fmt.Sprintf("%s is short of memory for %v", s.Host, s.For),
-		Edit:         fmt.Sprintf("on %s: %q in the configuration becomes %q", s.Host, s.Old, s.New),
+		StartService: "start the service on " + s.Host,
+		SlowLink:     fmt.Sprintf("add %s of latency to each round trip to %s", duration(s.For), s.Host),
+		MendLink:     "remove the added latency to " + s.Host,
+		Mute:         fmt.Sprintf("the switch port of %s%s drops all traffic%s, but the link stays up", s.Host, link, way),
+		Unmute:       "the switch port of " + s.Host + " forwards traffic again",
+		SwitchOff:    "the switch" + link + " stops forwarding traffic",
+		SwitchOn:     "the switch" + link + " forwards traffic again",
+		SlowDisk:     fmt.Sprintf("the disk of %s takes %s longer for each write", s.Host, duration(s.For)),
+		MendDisk:     "the disk of " + s.Host + " works normally again",
+		Load:         fmt.Sprintf("%s sends requests to the service as fast as it can for %s", s.Host, duration(s.For)),
+		Reclaim:      fmt.Sprintf("%s is short of memory for %s", s.Host, duration(s.For)),
+		Edit:         fmt.Sprintf("on %s: replace %q with %q in the configuration", s.Host, s.Old, s.New),
 		Reload:       "on " + s.Host + ": reload the configuration",
 		Install:      fmt.Sprintf("install %s on %s", cmp.Or(string(s.System), "the system under test"), s.Host),
 	}[s.Do]
@@ -344,22 +346,22 @@ func (s Step) upkeep() string {
 func (s Step) event() string {
 	text := map[Event]string{
 		Answers: s.Host + " answers for the VIP",
-		Alone:   s.Host + " alone answers for the VIP",
-		Serves:  s.Host + " alone answers for the VIP, and its service does",
+		Alone:   s.Host + " is the only node that answers for the VIP",
+		Serves:  s.Host + " is the only node that answers for the VIP, and its service responds",
 		Silent:  s.Host + " no longer answers for the VIP",
-		Ended:   "the daemon on " + s.Host + " has ended",
-		Served:  "a service answers " + s.Host,
+		Ended:   "the daemon on " + s.Host + " has exited",
+		Served:  "the client " + s.Host + " gets answers from the service",
 	}[s.Event]
 	if s.Claim != "" {
 		text = strings.Replace(text, "the VIP", "the VIP of "+s.Claim, 1)
 	}
 	if s.For > 0 {
-		text += " for " + s.For.String()
+		text += " (for " + duration(s.For) + " without a break)"
 	}
 	return text
 }
 
 // Missed returns the message for an Await step that saw nothing before its deadline.
 func (s Step) Missed() string {
-	return fmt.Sprintf("waited %v in vain: %s", s.Within, s.event())
+	return fmt.Sprintf("timed out after %s waiting until %s", duration(s.Within), s.event())
 }

@@ -23,7 +23,8 @@ const nobody = "nobody"
 // a deadline, or a step without something that it needs.
 func (s Scenario) Validate() error {
 	if s.Name == "" || s.Text == "" {
-		return errors.New("a scenario needs a name and a text")
+		return errors.New("a scenario needs a name and a description: " +
+			`begin the file with the lines "scenario NAME" and "text DESCRIPTION"`)
 	}
 	for _, validate := range []func() error{s.validateHosts, s.validateSteps, s.validateExpect} {
 		if err := validate(); err != nil {
@@ -36,24 +37,24 @@ func (s Scenario) Validate() error {
 func (s Scenario) validateHosts() error {
 	switch {
 	case len(s.Claims) == 0 || !s.VIP().IsValid():
-		return errors.New("a resource group with a VIP is needed")
+		return errors.New("the topology needs at least one resource group with a VIP")
 	case s.VIP().Addr().Is6():
-		return errors.New("the first resource group needs an IPv4 address, at which the service is tested")
+		return errors.New("the first resource group needs an IPv4 VIP, because the lab tests the service at that address")
 	case len(s.Named(Node)) < 2:
-		return errors.New("two nodes are needed")
+		return errors.New("the topology needs at least two nodes")
 	case len(s.Named(Client)) != 1:
-		return errors.New("one client is needed")
+		return errors.New("the topology needs exactly one client")
 	case len(s.Named(Router)) > 1:
-		return errors.New("there is more than one router")
+		return errors.New("the topology can have at most one router")
 	case len(s.Hosts) > maxHosts:
-		return fmt.Errorf("there are more than %d hosts", maxHosts)
+		return fmt.Errorf("the topology can have at most %d hosts", maxHosts)
 	case len(s.Named(Witness)) > 0 && len(s.Named(Etcd)) > 0:
-		return errors.New("the witness is either solovip's or an etcd, not both")
+		return errors.New("the topology cannot have both witness and etcd hosts: remove one of the two kinds")
 	}
 	taken := map[netip.Addr]string{}
 	take := func(addr netip.Addr, who string) error {
 		if other, ok := taken[addr]; ok {
-			return fmt.Errorf("%s and %s both have %v", other, who, addr)
+			return fmt.Errorf("%s and %s both use the address %v", other, who, addr)
 		}
 		taken[addr] = who
 		return nil
@@ -63,7 +64,7 @@ func (s Scenario) validateHosts() error {
 			return err
 		}
 		if !s.VIP().Masked().Contains(h.Addr) && !s.Apart(h) {
-			return fmt.Errorf("%v of %s is not in the network %v of the VIP", h.Addr, h.Name, s.VIP().Masked())
+			return fmt.Errorf("the address %v of %s must be in the VIP's network, %v", h.Addr, h.Name, s.VIP().Masked())
 		}
 		if h.Second.IsValid() {
 			if err := take(h.Second, h.Name); err != nil {
@@ -74,7 +75,8 @@ func (s Scenario) validateHosts() error {
 			return fmt.Errorf("%s needs a priority from 1 to 254", h.Name)
 		}
 	}
-	if err := take(s.Named(Client)[0].Addr.Next(), "the lab, which asks by ARP with the address after the client's,"); err != nil {
+	const probe = "the lab's ARP probe (which always takes the address after the client's)"
+	if err := take(s.Named(Client)[0].Addr.Next(), probe); err != nil {
 		return err
 	}
 	for _, c := range s.Claims {
@@ -83,13 +85,13 @@ func (s Scenario) validateHosts() error {
 		}
 		if c.VIP.Addr().Is6() {
 			if c.VIP.Bits() > maxBits6 {
-				return fmt.Errorf("%v of the resource group %s: its network has no room for the hosts, which get addresses there: /%d "+
-					"at the most", c.VIP, c.Name, maxBits6)
+				return fmt.Errorf("the network of the VIP %v (resource group %s) is too small for the addresses that the lab gives "+
+					"the hosts: use a prefix length of /%d or shorter", c.VIP, c.Name, maxBits6)
 			}
 			continue
 		}
 		if client := s.Named(Client)[0]; !c.VIP.Masked().Contains(client.Addr) && !c.VIP.Masked().Contains(client.Second) {
-			return fmt.Errorf("%v of the resource group %s is in no network of the client", c.VIP, c.Name)
+			return fmt.Errorf("the VIP %v of the resource group %s must be in one of the client's networks", c.VIP, c.Name)
 		}
 	}
 	return nil
@@ -97,7 +99,7 @@ func (s Scenario) validateHosts() error {
 
 func (s Scenario) validateSteps() error {
 	if !slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Do == MarkReady }) {
-		return errors.New(`it is never ready: begin the steps with "begin NODE"`)
+		return errors.New(`the steps never mark the cluster as ready: begin the steps with "begin NODE"`)
 	}
 	for i, step := range s.Steps {
 		if err := s.validateStep(step); err != nil {
@@ -109,30 +111,30 @@ func (s Scenario) validateSteps() error {
 
 func (s Scenario) validateExpect() error {
 	if len(s.Expect) == 0 {
-		return errors.New(`nothing is expected of any system: write "expect SYSTEM..."`)
+		return errors.New(`there are no expectations: add a section "expect SYSTEM..."`)
 	}
 	for system, e := range s.Expect {
 		if !slices.Contains(Systems(), system) {
-			return fmt.Errorf("there is no system %q", system)
+			return fmt.Errorf("an expect section names the unknown system %q", system)
 		}
 		if e.Ledger != "" && !system.Solovip() {
-			return fmt.Errorf("%s has no ledger of fencings", system)
+			return fmt.Errorf(`%s keeps no fencing history: remove the "ledger" line from its expect section`, system)
 		}
 		for _, of := range slices.Concat([]verify.Expect{e}, e.Others) {
 			if err := satisfiable(of); err != nil {
-				return fmt.Errorf("what is expected of %s: %w", system, err)
+				return fmt.Errorf("in the expect section for %s: %w", system, err)
 			}
 		}
 		if slices.ContainsFunc(e.Others, func(of verify.Expect) bool { return of.Ledger != "" || of.Whole }) {
-			return fmt.Errorf("what is expected of %s: ledger and group are about the whole run: write them above the first line that "+
-				"names a resource group", system)
+			return fmt.Errorf(`in the expect section for %s: "ledger" and "group" apply to the whole run, so put them above the `+
+				"first line that names a resource group", system)
 		}
 		if e.Holder == "" || e.Holder == nobody {
 			continue
 		}
 		for name := range strings.SplitSeq(e.Holder, " and ") {
 			if h, ok := s.host(name); !ok || h.Role != Node {
-				return fmt.Errorf("there is no node %q to hold at the end", name)
+				return fmt.Errorf("the expected final holder %q is not a node of the topology", name)
 			}
 		}
 	}
@@ -143,9 +145,10 @@ func (s Scenario) validateExpect() error {
 func satisfiable(e verify.Expect) error {
 	switch {
 	case e.TwoAtLeast > e.TwoAtMost:
-		return errors.New("two-holders at-least so much needs an at-most that is not less: without one it is 0, so write one, as in at-most 1h")
+		return errors.New(`"two-holders at-least" is greater than "at-most", which is 0 by default: ` +
+			`set a higher limit, such as "at-most 1h"`)
 	case e.Nobody > 0 && e.NobodyAtLeast > e.Nobody:
-		return errors.New("nobody at-least is more than at-most: no run can keep to both")
+		return errors.New(`in the "nobody" line, "at-least" is greater than "at-most", so no run could pass`)
 	}
 	return nil
 }
@@ -153,7 +156,7 @@ func satisfiable(e verify.Expect) error {
 func (s Scenario) validateStep(step Step) error {
 	for _, name := range []string{step.Host, step.Peer} {
 		if _, ok := s.host(name); name != "" && !ok {
-			return fmt.Errorf("there is no host %q", name)
+			return fmt.Errorf("the topology has no host %q", name)
 		}
 	}
 	if err := s.validateParts(step); err != nil {
@@ -169,47 +172,49 @@ func (s Scenario) validateStep(step Step) error {
 	case ChangeAddress:
 		return need(step.Host != "" && step.Addr.Is4(), "a host and an IPv4 address")
 	case Edit:
-		return need(step.Host != "" && step.Old != "", "a host and what to replace")
+		return need(step.Host != "" && step.Old != "", "a host and the text to replace")
 	case Forge, Flap, SlowDisk, SlowLink, Load, Reclaim:
-		return need(step.Host != "" && step.For > 0, "a host and a length")
+		return need(step.Host != "" && step.For > 0, "a host and a duration")
 	case Cut, Join, Unblock, MemberAdd, MemberRemove:
-		return need(step.Host != "" && step.Peer != "" && step.Host != step.Peer, "a host and a peer")
+		return need(step.Host != "" && step.Peer != "" && step.Host != step.Peer, "two different hosts")
 	case Block:
-		return need(step.Host != "" && step.Peer != "" && step.Host != step.Peer && step.Traffic.words() != "", "a host, a peer and a known kind of traffic")
+		return need(step.Host != "" && step.Peer != "" && step.Host != step.Peer && step.Traffic.words() != "",
+			"two different hosts and a known kind of traffic")
 	case Drop:
 		return need(step.Host != "" && step.Traffic.words() != "", "a host and a known kind of traffic")
 	case Await:
 		known := []Event{Answers, Alone, Serves, Silent, Ended, Served}
 		return need(step.Host != "" && step.Within > 0 && slices.Contains(known, step.Event), "a host, a known event and a deadline")
 	case Clock:
-		return need(step.For != 0 && step.For.Abs() <= maxJump, "a jump of at most ten years")
+		return need(step.For != 0 && step.For.Abs() <= maxJump, "a clock jump of at most ten years")
 	case Hold, Phase:
-		return need(step.For > 0, "a length")
+		return need(step.For > 0, "a duration")
 	}
-	return errors.New("unknown verb")
+	return errors.New("unknown kind of step")
 }
 
 // validateParts reports mistakes in the parts of a step other than its hosts.
 func (s Scenario) validateParts(step Step) error {
 	switch {
 	case step.Claim != "" && !slices.ContainsFunc(s.Claims, func(c Claim) bool { return c.Name == step.Claim }):
-		return fmt.Errorf("there is no resource group %q", step.Claim)
+		return fmt.Errorf("the topology has no resource group %q", step.Claim)
 	case step.Link != "" && step.Link != FirstLink && step.Link != SecondLink:
-		return fmt.Errorf("there is no interface %q", step.Link)
+		return fmt.Errorf("there is no interface %q: use eth0 or eth1", step.Link)
 	case step.Percent < 0 || step.Percent > 99:
-		return fmt.Errorf("%d %% of the traffic: want 1 to 99, or leave it out", step.Percent)
+		return fmt.Errorf("cannot drop %d%% of the traffic: use a percentage from 1 to 99, or omit it to drop everything",
+			step.Percent)
 	case step.Traffic == UnaskedTraffic && (step.Do != Drop || step.Way != In || step.Percent != 0 || step.Peer != ""):
-		return errors.New("what comes in unasked is dropped by a firewall, coming in, whole and whoever sends it")
+		return errors.New(`"unasked" can only be used as "drop HOST unasked in", without a percentage or a peer`)
 	case step.Do == MendDisk && !s.Does(SlowDisk, step.Host) && !s.Does(Fill, step.Host):
-		return fmt.Errorf("the disk of %s is never slow or full", step.Host)
+		return fmt.Errorf("mend-disk has nothing to undo: there is no slow-disk or fill-disk step for %s", step.Host)
 	case step.Do == MendLink && !s.Does(SlowLink, step.Host):
-		return fmt.Errorf("the way to %s is never slow", step.Host)
+		return fmt.Errorf("mend-link has nothing to undo: there is no slow-link step for %s", step.Host)
 	case step.Do == StartService && !s.Plain:
-		return errors.New(`a guard starts this service: write "service plain" in the topology`)
+		return errors.New(`start-service only works for a service without a guard: add "service plain" to the topology`)
 	case step.Event == Served && !slices.Contains(hostsOf(Client)(&s), step.Host):
-		return fmt.Errorf("only the client is served, and %s is not the client", step.Host)
+		return fmt.Errorf(`the event "served" only applies to the client, and %s is not the client`, step.Host)
 	case (step.Do == Mute || step.Do == SwitchOff) && step.Link == SecondLink && !slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Second.IsValid() }):
-		return errors.New("there is no second network")
+		return errors.New("eth1 cannot be used, because no host in the topology has an address on a second network")
 	}
 	return nil
 }
@@ -218,5 +223,5 @@ func need(ok bool, what string) error {
 	if ok {
 		return nil
 	}
-	return errors.New("needs " + what)
+	return errors.New("this step needs " + what)
 }

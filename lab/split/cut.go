@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Traffic is a kind of traffic that a Cut drops.
@@ -70,18 +72,18 @@ func (c Cut) Validate() error {
 	}
 	for _, t := range c.Block {
 		if !slices.Contains(traffics(), t) {
-			return fmt.Errorf("unknown traffic %q; there are: %s", t, list(traffics()))
+			return fmt.Errorf("unknown kind of traffic %q; use one of: %s", t, list(traffics()))
 		}
 	}
 	if !slices.Contains(ways(), c.Way) {
-		return fmt.Errorf("unknown direction %q; there are: %s", c.Way, list(ways()))
+		return fmt.Errorf("unknown direction %q; use one of: %s", c.Way, list(ways()))
 	}
 	if c.For < time.Millisecond || c.For > Longest {
-		return fmt.Errorf("a cut must last between a millisecond and %v, not %v", Longest, c.For)
+		return fmt.Errorf("traffic can be dropped for between 1 ms and %v, but %v was requested", quote.Duration(Longest), c.For)
 	}
 	for _, p := range c.Peers {
 		if !p.IsGlobalUnicast() && !p.IsLinkLocalUnicast() || p.Zone() != "" || p.Is4In6() {
-			return fmt.Errorf("%s is not the address of another host", p)
+			return fmt.Errorf("%s cannot be a peer: specify the unicast address of another host", p)
 		}
 	}
 	for _, mac := range c.MACs {
@@ -90,7 +92,8 @@ func (c Cut) Validate() error {
 		}
 	}
 	if c.drops(ARP) && len(c.Links) == 0 {
-		return errors.New("ARP cannot be dropped: all peers are behind a router; leave arp out, or say ip in place of all")
+		return errors.New("ARP cannot be dropped, because all peers are behind a router: in --block, omit arp, " +
+			"and use ip instead of all")
 	}
 	return nil
 }
@@ -118,5 +121,9 @@ func (c Cut) String() string {
 	for _, mac := range c.MACs {
 		peers = append(peers, mac.String())
 	}
-	return fmt.Sprintf("for %v this host drops %s %s %s", c.For, list(c.Block), way, strings.Join(peers, ", "))
+	kinds := list(c.Block)
+	if last := len(c.Block) - 1; last > 0 {
+		kinds = list(c.Block[:last]) + " and " + string(c.Block[last])
+	}
+	return fmt.Sprintf("this host drops %s traffic %s %s for %v", kinds, way, strings.Join(peers, ", "), quote.Duration(c.For))
 }

@@ -24,7 +24,7 @@ func OtherFamily(peer netip.Addr) ([]netip.Addr, error) {
 	}
 	link, err := netlink.LinkByName(links[0])
 	if err != nil {
-		return nil, fmt.Errorf("find the interface to %s: %w", peer, err)
+		return nil, fmt.Errorf("find the interface that leads to %s: %w", peer, err)
 	}
 	meet(peer, link.Attrs().Index)
 	known, err := netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL)

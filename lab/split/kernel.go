@@ -9,10 +9,12 @@ import (
 
 	"github.com/google/nftables"
 	"golang.org/x/sys/unix"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // ErrInForce says that a cut is already in force.
-var ErrInForce = errors.New("a cut is in force already")
+var ErrInForce = errors.New("an earlier `solovip split` is still dropping traffic")
 
 // Apply adds the cut's rules to the kernel, in the network namespace of the calling thread. The cut ends by itself when
 // its time is over. Apply removes the rules of an earlier cut that has ended. If an earlier cut is still in force, it
@@ -26,27 +28,27 @@ func (c Cut) Apply() error {
 	case err != nil:
 		return err
 	case left > 0:
-		return fmt.Errorf("%w, for another %v", ErrInForce, left.Round(time.Second))
+		return fmt.Errorf("%w for another %v", ErrInForce, quote.Duration(left))
 	}
 	if err := End(); err != nil {
 		return err
 	}
 	conn, err := nftables.New()
 	if err != nil {
-		return fmt.Errorf("reach the firewall: %w", hint(err))
+		return fmt.Errorf("connect to nftables: %w", hint(err))
 	}
 	for _, t := range c.tables() {
 		conn.CreateTable(t.Table) // fails if another process was faster
 		for _, s := range t.sets {
 			if err := conn.AddSet(s.Set, nil); err != nil {
-				return fmt.Errorf("add the set %s: %w", s.Name, err)
+				return fmt.Errorf("add the nftables set %s: %w", s.Name, err)
 			}
 			var elements []nftables.SetElement
 			for _, a := range s.addrs {
 				elements = append(elements, nftables.SetElement{Key: a.key, Timeout: c.For})
 			}
 			if err := conn.SetAddElements(s.Set, elements); err != nil {
-				return fmt.Errorf("add addresses to the set %s: %w", s.Name, err)
+				return fmt.Errorf("add addresses to the nftables set %s: %w", s.Name, err)
 			}
 		}
 		for _, ch := range t.chains {
@@ -59,7 +61,7 @@ func (c Cut) Apply() error {
 	if err := conn.Flush(); errors.Is(err, fs.ErrExist) {
 		return ErrInForce
 	} else if err != nil {
-		return fmt.Errorf("put the rules into the firewall: %w", hint(err))
+		return fmt.Errorf("install the nftables rules: %w", hint(err))
 	}
 	return nil
 }
@@ -72,7 +74,7 @@ func ours(conn *nftables.Conn) ([]*nftables.Table, error) {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:
-			return nil, fmt.Errorf("look for the table %s: %w", tableName, hint(err))
+			return nil, fmt.Errorf("look up the nftables table %s: %w", tableName, hint(err))
 		default:
 			found = append(found, t)
 		}
@@ -84,7 +86,7 @@ func ours(conn *nftables.Conn) ([]*nftables.Table, error) {
 func InForce() (time.Duration, error) {
 	conn, err := nftables.New()
 	if err != nil {
-		return 0, fmt.Errorf("reach the firewall: %w", hint(err))
+		return 0, fmt.Errorf("connect to nftables: %w", hint(err))
 	}
 	tables, err := ours(conn)
 	if err != nil {
@@ -94,12 +96,12 @@ func InForce() (time.Duration, error) {
 	for _, t := range tables {
 		sets, err := conn.GetSets(t)
 		if err != nil {
-			return 0, fmt.Errorf("list the sets of the table %s: %w", tableName, err)
+			return 0, fmt.Errorf("list the sets of the nftables table %s: %w", tableName, err)
 		}
 		for _, s := range sets {
 			elements, err := conn.GetSetElements(s)
 			if err != nil {
-				return 0, fmt.Errorf("list the set %s: %w", s.Name, err)
+				return 0, fmt.Errorf("list the nftables set %s: %w", s.Name, err)
 			}
 			for _, e := range elements {
 				left = max(left, e.Expires)
@@ -113,7 +115,7 @@ func InForce() (time.Duration, error) {
 func End() error {
 	conn, err := nftables.New()
 	if err != nil {
-		return fmt.Errorf("reach the firewall: %w", hint(err))
+		return fmt.Errorf("connect to nftables: %w", hint(err))
 	}
 	tables, err := ours(conn)
 	if err != nil || len(tables) == 0 {
@@ -123,7 +125,7 @@ func End() error {
 		conn.DelTable(t)
 	}
 	if err := conn.Flush(); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove the table %s: %w", tableName, hint(err))
+		return fmt.Errorf("remove the nftables table %s: %w", tableName, hint(err))
 	}
 	return nil
 }
@@ -134,7 +136,7 @@ func hint(err error) error {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: run this as root", err)
 	case errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.EAFNOSUPPORT):
-		return fmt.Errorf("%w: this kernel lacks a part of nf_tables; ARP needs Linux 5.16", err)
+		return fmt.Errorf("%w: this kernel is missing a required nf_tables feature (dropping ARP needs Linux 5.16 or later)", err)
 	}
 	return err
 }

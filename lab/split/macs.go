@@ -23,7 +23,7 @@ func MACOf(host netip.Addr) (net.HardwareAddr, error) {
 	}
 	link, err := netlink.LinkByName(links[0])
 	if err != nil {
-		return nil, fmt.Errorf("find the interface to %s: %w", host, err)
+		return nil, fmt.Errorf("find the interface that leads to %s: %w", host, err)
 	}
 	return neighbour{host.WithZone(""), link.Attrs().Index}.resolve()
 }

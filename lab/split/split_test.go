@@ -232,7 +232,7 @@ func TestFindsTheOperatorsSession(t *testing.T) {
 		t.Errorf("other sides %v, want %v", found.Remotes, want)
 	}
 	session := SSH{Remotes: []netip.Addr{peerAddr}}
-	if err := session.Survives(cut(time.Minute, Both, All)); err == nil || !strings.Contains(err.Error(), "say ip in place of all") {
+	if err := session.Survives(cut(time.Minute, Both, All)); err == nil || !strings.Contains(err.Error(), "use ip instead of all") {
 		t.Errorf("a cut of ARP with the session's own neighbour: %v", err)
 	}
 	check(t, session.Survives(cut(time.Minute, Both, IP)))

@@ -141,14 +141,14 @@ func hexAddrPort(word string) (netip.AddrPort, error) {
 	addr, port, _ := strings.Cut(word, ":")
 	b, err := hex.DecodeString(addr)
 	if err != nil || len(b) != 4 && len(b) != 16 {
-		return netip.AddrPort{}, fmt.Errorf("%q is not an address", word)
+		return netip.AddrPort{}, fmt.Errorf("%q is not a hexadecimal IP address and port", word)
 	}
 	for i := 0; i < len(b); i += 4 {
 		binary.NativeEndian.PutUint32(b[i:], binary.BigEndian.Uint32(b[i:]))
 	}
 	n, err := strconv.ParseUint(port, 16, 16)
 	if err != nil {
-		return netip.AddrPort{}, fmt.Errorf("%q has no port: %w", word, err)
+		return netip.AddrPort{}, fmt.Errorf("%q does not contain a valid port: %w", word, err)
 	}
 	a, _ := netip.AddrFromSlice(b)
 	return netip.AddrPortFrom(a, uint16(n)), nil
@@ -171,8 +171,8 @@ func (s *SSH) Survives(c Cut) error {
 		}
 		hasPeersMAC := slices.ContainsFunc(c.MACs, func(m net.HardwareAddr) bool { return slices.Equal(m, mac) })
 		if hasPeersMAC || slices.Contains(c.Peers, hop) {
-			return fmt.Errorf("the SSH session from %s reaches this host through %s: without ARP it would end; "+
-				"leave arp out, say ip in place of all, or work from the console", remote, hop)
+			return fmt.Errorf("the SSH session from %s reaches this host through %s, so dropping ARP would disconnect it. "+
+				"Run this command from the console, or change --block: omit arp, and use ip instead of all", remote, hop)
 		}
 	}
 	return nil
@@ -201,11 +201,11 @@ func LinksTo(addrs []netip.Addr) ([]string, error) {
 func nextHop(to netip.Addr) (hop netip.Addr, link string, err error) {
 	routes, err := netlink.RouteGet(to.AsSlice())
 	if err != nil || len(routes) == 0 {
-		return netip.Addr{}, "", fmt.Errorf("find the way to %s: %w", to, err)
+		return netip.Addr{}, "", fmt.Errorf("find the route to %s: %w", to, err)
 	}
 	found, err := netlink.LinkByIndex(routes[0].LinkIndex)
 	if err != nil {
-		return netip.Addr{}, "", fmt.Errorf("find the interface to %s: %w", to, err)
+		return netip.Addr{}, "", fmt.Errorf("find the interface that leads to %s: %w", to, err)
 	}
 	hop = to
 	if gateway, ok := netip.AddrFromSlice(routes[0].Gw); ok {

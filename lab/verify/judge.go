@@ -92,7 +92,7 @@ func Judge(h History, e Expect) Verdict {
 		}
 	}
 	if _, ready := h.ready(); !ready {
-		fail("the run was never ready")
+		fail(`the scenario never reached its "ready" step, so the remaining steps were skipped`)
 	}
 	parts := h.Parts()
 	crowded := false
@@ -120,10 +120,11 @@ func Judge(h History, e Expect) Verdict {
 		times++ // a member that gets no processor is late with the truth
 	}
 	if is := cmp.Or(strings.Join(h.Ledger, ","), "none"); e.Ledger != "" && is != e.Ledger {
-		fail("the ledgers of fencings hold %s, %s expected", is, e.Ledger)
+		fail("the nodes' fencing histories (NODE:CAUSE) contain %s, but the scenario expects %s", is, e.Ledger)
 	}
 	if apart := apart(parts); e.Whole && apart > e.TwoAtMost {
-		fail("the group's addresses were on two nodes for %d ms, at most %d ms expected", apart.Milliseconds(), e.TwoAtMost.Milliseconds())
+		fail("the addresses of the sync group were spread over two nodes for %d ms, but at most %d ms was expected",
+			apart.Milliseconds(), e.TwoAtMost.Milliseconds())
 		v.Figures.TwoHolders = max(v.Figures.TwoHolders, apart)
 		final = true
 	}
@@ -170,34 +171,37 @@ func judgeOne(h History, e Expect) (v Verdict, times int) {
 	}
 	if f.Blind > BlindLimit && !e.unsafe(f) {
 		v.Inconclusive = true
-		fail("the lab was held up for %d ms and saw nothing: the run proves nothing, let it run with less beside it", f.Blind.Milliseconds())
+		fail("the lab stalled for %d ms and could not observe anything, so the run proves nothing: repeat it on a less busy machine",
+			f.Blind.Milliseconds())
 	}
 	two := f.TwoHolders
 	switch {
 	case two > e.TwoAtMost:
 		which := ""
 		if f.TwoAnswering <= e.TwoAtMost {
-			which = ": the kernels of two nodes had the address, of which one answered (where a daemon is frozen or killed grant it by silent-address)"
+			which = ": both kernels had the address, but only one node answered for it (if the scenario freezes or kills a " +
+				"daemon, allow this with silent-address in the expect section)"
 		}
-		fail("two holders for %d ms, at most %d ms expected%s", two.Milliseconds(), e.TwoAtMost.Milliseconds(), which)
+		fail("two nodes held the VIP for %d ms, but at most %d ms was expected%s",
+			two.Milliseconds(), e.TwoAtMost.Milliseconds(), which)
 	case two < e.TwoAtLeast:
-		fail("two holders for %d ms, at least %d ms expected", two.Milliseconds(), e.TwoAtLeast.Milliseconds())
+		fail("two nodes held the VIP for %d ms, but at least %d ms was expected", two.Milliseconds(), e.TwoAtLeast.Milliseconds())
 	}
 	if e.servedTwice(f) {
-		fail("two guarded services ran for %d ms", f.TwoServing.Milliseconds())
+		fail("the guarded service ran on two nodes at once for %d ms", f.TwoServing.Milliseconds())
 	}
 	certain := len(v.Failures)
 	judgeSilence(f, e, fail)
 	judgeTakeover(f, e, fail)
 	times = len(v.Failures) - certain
 	if e.Stays && f.Changes > 0 {
-		fail("the holder changed %d times, it should have stayed", f.Changes)
+		fail("the holder changed %d times, but no change was expected", f.Changes)
 	}
 	if e.Moves > 0 && f.Changes != e.Moves {
-		fail("the holder changed %d times, %d expected", f.Changes, e.Moves)
+		fail("the holder changed %d times, but the scenario expects %d", f.Changes, e.Moves)
 	}
 	if e.Holder != "" && f.Final != e.Holder {
-		fail("holder at the end is %s, %s expected", f.Final, e.Holder)
+		fail("the final holder is %s, but the scenario expects %s", f.Final, e.Holder)
 	}
 	return v, times
 }
@@ -218,16 +222,17 @@ func judgeSilence(f Figures, e Expect, fail func(string, ...any)) {
 		what     string
 		is, most time.Duration
 	}{
-		{"nobody answered for %d ms, at most %d ms expected", f.Nobody, e.Nobody},
-		{"nobody answered for %d ms without a break, at most %d ms expected", f.Gap, e.Gap},
-		{"no service answered for %d ms, at most %d ms expected", f.Unserved, e.Unserved},
+		{"the VIP was unanswered for %d ms in total, but at most %d ms was expected", f.Nobody, e.Nobody},
+		{"the VIP was unanswered for %d ms without a break, but at most %d ms was expected", f.Gap, e.Gap},
+		{"no service answered for %d ms in total, but at most %d ms was expected", f.Unserved, e.Unserved},
 	} {
 		if bound.most > 0 && bound.is > bound.most {
 			fail(bound.what, bound.is.Milliseconds(), bound.most.Milliseconds())
 		}
 	}
 	if f.Nobody < e.NobodyAtLeast {
-		fail("nobody answered for %d ms, at least %d ms expected", f.Nobody.Milliseconds(), e.NobodyAtLeast.Milliseconds())
+		fail("the VIP was unanswered for %d ms in total, but at least %d ms was expected",
+			f.Nobody.Milliseconds(), e.NobodyAtLeast.Milliseconds())
 	}
 }
 
@@ -236,40 +241,42 @@ func judgeTakeover(f Figures, e Expect, fail func(string, ...any)) {
 		return
 	}
 	if len(f.Takeovers) == 0 {
-		fail("nobody took over")
+		fail("a failover was expected, but no node took over the VIP")
 		return
 	}
 	first := f.Takeovers[0]
 	if e.Takeover > 0 && first.ARP > e.Takeover {
-		fail("%s answered after %d ms, at most %d ms expected", first.To, first.ARP.Milliseconds(), e.Takeover.Milliseconds())
+		fail("%s took over the VIP after %d ms, but at most %d ms was expected",
+			first.To, first.ARP.Milliseconds(), e.Takeover.Milliseconds())
 	}
 	switch {
 	case e.Serving > 0 && first.Service == 0:
 		fail("the service on %s never answered", first.To)
 	case first.Service > e.Serving && e.Serving > 0:
-		fail("the service on %s answered after %d ms, at most %d ms expected", first.To, first.Service.Milliseconds(), e.Serving.Milliseconds())
+		fail("the service on %s first answered after %d ms, but at most %d ms was expected",
+			first.To, first.Service.Milliseconds(), e.Serving.Milliseconds())
 	}
 }
 
-// String returns the most important figures in one line: "two holders 0 ms, nobody 2840 ms, holder at the end n2".
+// String returns the most important figures in one line: "two holders 0 ms, VIP unanswered 2840 ms, final holder n2".
 func (f Figures) String() string {
-	text := fmt.Sprintf("two holders %d ms, nobody %d ms", f.TwoHolders.Milliseconds(), f.Nobody.Milliseconds())
+	text := fmt.Sprintf("two holders %d ms, VIP unanswered %d ms", f.TwoHolders.Milliseconds(), f.Nobody.Milliseconds())
 	if len(f.Takeovers) > 0 {
 		text += fmt.Sprintf(", failover %d ms", f.Takeovers[0].ARP.Milliseconds())
 	}
-	return text + ", holder at the end " + f.Final
+	return text + ", final holder " + f.Final
 }
 
-// String returns the figures and the verdict in one line: "two holders 0 ms, nobody 2840 ms, holder at the end n2:
+// String returns the figures and the verdict in one line: "two holders 0 ms, VIP unanswered 2840 ms, final holder n2:
 // PASS".
 func (v Verdict) String() string {
 	switch {
 	case !v.Pass():
 		return v.Figures.String() + ": FAIL (" + strings.Join(v.Failures, "; ") + ")"
 	case v.Split:
-		return v.Figures.String() + ": SPLIT, as expected of it"
+		return v.Figures.String() + ": SPLIT (split brain, as expected for this system)"
 	case v.Lost:
-		return v.Figures.String() + ": LOST, as expected of it"
+		return v.Figures.String() + ": LOST (no node answered for the VIP, as expected for this system)"
 	}
 	return v.Figures.String() + ": PASS"
 }

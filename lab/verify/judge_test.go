@@ -110,27 +110,28 @@ func TestJudge(t *testing.T) {
 		}), Expect{}, "two guarded services ran for 2 ms"},
 		{"two before the run was ready count as well", with(func(h *History) {
 			h.Spans = append(h.Spans, Span{ARP, "n2", 100 * ms, 120 * ms})
-		}), Expect{}, "two holders for 21 ms"},
+		}), Expect{}, "two nodes held the VIP for 21 ms"},
 		{"a demonstration that fails to split", powerOff(), Expect{TwoAtLeast: ms, TwoAtMost: time.Hour}, "at least 1 ms"},
 		{"an outage that is expected", powerOff(), Expect{NobodyAtLeast: 2800 * ms}, ""},
-		{"an outage that is expected and does not come", powerOff(), Expect{NobodyAtLeast: 2900 * ms}, "nobody answered for 2839 ms, at least 2900 ms"},
+		{"an outage that is expected and does not come", powerOff(), Expect{NobodyAtLeast: 2900 * ms},
+			"the VIP was unanswered for 2839 ms in total, but at least 2900 ms"},
 		{"one gap too long", powerOff(), Expect{Gap: 2800 * ms}, "2839 ms without a break"},
 		{"two gaps, each short enough", with(func(h *History) {
 			h.Gaps = append(h.Gaps, Gap{ARP, 4000 * ms, 4100 * ms})
 		}), Expect{Gap: 2850 * ms}, ""},
 		{"two gaps, too long together", with(func(h *History) {
 			h.Gaps = append(h.Gaps, Gap{ARP, 4000 * ms, 4100 * ms})
-		}), Expect{Nobody: 2850 * ms}, "nobody answered for 2939 ms"},
-		{"too slow", powerOff(), Expect{Takeover: 2800 * ms}, "n2 answered after 2840 ms"},
-		{"service too slow", powerOff(), Expect{Serving: 2800 * ms}, "the service on n2 answered after 2900 ms"},
-		{"too long without anybody", powerOff(), Expect{Nobody: 2800 * ms}, "nobody answered for 2839 ms"},
+		}), Expect{Nobody: 2850 * ms}, "the VIP was unanswered for 2939 ms"},
+		{"too slow", powerOff(), Expect{Takeover: 2800 * ms}, "n2 took over the VIP after 2840 ms"},
+		{"service too slow", powerOff(), Expect{Serving: 2800 * ms}, "the service on n2 first answered after 2900 ms"},
+		{"too long without anybody", powerOff(), Expect{Nobody: 2800 * ms}, "the VIP was unanswered for 2839 ms"},
 		{"too long without a service", powerOff(), Expect{Unserved: 2800 * ms}, "no service answered for 2897 ms"},
 		{"should have stayed", powerOff(), Expect{Stays: true}, "the holder changed 1 times"},
-		{"should have moved twice", powerOff(), Expect{Moves: 2}, "the holder changed 1 times, 2 expected"},
-		{"wrong holder", powerOff(), Expect{Holder: "n1"}, "holder at the end is n2"},
+		{"should have moved twice", powerOff(), Expect{Moves: 2}, "the holder changed 1 times, but the scenario expects 2"},
+		{"wrong holder", powerOff(), Expect{Holder: "n1"}, "the final holder is n2"},
 		{"nobody took over", with(func(h *History) {
 			h.Spans = h.Spans[:4]
-		}), Expect{Takeover: time.Second}, "nobody took over"},
+		}), Expect{Takeover: time.Second}, "no node took over the VIP"},
 		{"the service never came", with(func(h *History) {
 			h.Spans = append(h.Spans[:6:6], h.Spans[8:]...)
 		}), Expect{Serving: time.Second}, "the service on n2 never answered"},
@@ -142,7 +143,7 @@ func TestJudge(t *testing.T) {
 		}), Expect{}, "the run proves nothing"},
 		{"never ready", with(func(h *History) {
 			h.Marks = nil
-		}), Expect{}, "never ready"},
+		}), Expect{}, `never reached its "ready" step`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -231,10 +232,13 @@ func TestJudgeOfTwoVIPs(t *testing.T) {
 		want    []string
 	}{
 		{"as it should be", crosswise(), Expect{Holder: "n2", Others: []Expect{{Stays: true, Holder: "n2"}}}, nil},
-		{"the other one has two holders", split, Expect{}, []string{"VI_2: two holders for 11 ms, at most 0 ms expected"}},
-		{"the other one has the wrong holder", crosswise(), Expect{Others: []Expect{{Holder: "n1"}}}, []string{"VI_2: holder at the end is n2, n1 expected"}},
+		{"the other one has two holders", split, Expect{},
+			[]string{"VI_2: two nodes held the VIP for 11 ms, but at most 0 ms was expected"}},
+		{"the other one has the wrong holder", crosswise(), Expect{Others: []Expect{{Holder: "n1"}}},
+			[]string{"VI_2: the final holder is n2, but the scenario expects n1"}},
 		// From 100 to 999 ms n1 has one VIP and n2 the other.
-		{"a group in two places", crosswise(), Expect{Whole: true}, []string{"the group's addresses were on two nodes for 900 ms, at most 0 ms expected"}},
+		{"a group in two places", crosswise(), Expect{Whole: true},
+			[]string{"the addresses of the sync group were spread over two nodes for 900 ms, but at most 0 ms was expected"}},
 	}
 	for _, tt := range tests {
 		if diff := cmp.Diff(tt.want, Judge(tt.history, tt.expect).Failures); diff != "" {
@@ -288,7 +292,8 @@ func TestJudgeTellsOfEachVIP(t *testing.T) {
 	h := powerOff()
 	h.Marks = append(h.Marks, Mark{At: 5000 * ms, Kind: Missed, Text: "waited in vain"})
 	h.Others = []History{{Name: "VI_2", Spans: h.Spans}}
-	want := []string{"waited in vain", "holder at the end is n2, n1 expected", "VI_2: holder at the end is n2, n1 expected"}
+	want := []string{"waited in vain", "the final holder is n2, but the scenario expects n1",
+		"VI_2: the final holder is n2, but the scenario expects n1"}
 	if diff := cmp.Diff(want, Judge(h, Expect{Holder: "n1", Others: []Expect{{Holder: "n1"}}}).Failures); diff != "" {
 		t.Error(diff)
 	}
@@ -309,7 +314,7 @@ func TestDelicate(t *testing.T) {
 
 func TestVerdictInOneLine(t *testing.T) {
 	got := Judge(powerOff(), Expect{Holder: "n2"}).String()
-	want := "two holders 0 ms, nobody 2839 ms, failover 2840 ms, holder at the end n2: PASS"
+	want := "two holders 0 ms, VIP unanswered 2839 ms, failover 2840 ms, final holder n2: PASS"
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Told is what the members have told their operator during a run. It is held against what the client saw.
@@ -68,7 +70,8 @@ func lies(h History) []string {
 			parts = parts[i : i+1]
 		}
 		if !slices.ContainsFunc(parts, func(p History) bool { return falsity(p, h.Told, e) == "" }) {
-			all = append(all, fmt.Sprintf("the events of %s say at %.1f s about %s %s", e.Teller, e.At.Seconds(), e.Claim, falsity(parts[0], h.Told, e)))
+			all = append(all, fmt.Sprintf("%s recorded a false event for %s at %.1f s: %s",
+				e.Teller, e.Claim, e.At.Seconds(), falsity(parts[0], h.Told, e)))
 		}
 	}
 	return all
@@ -86,7 +89,9 @@ func falseAssurances(h History) (all []string) {
 			from, to := max(gap.From, ready)+OKFor, gap.To-returnSeen
 			for _, a := range h.Told.Assured {
 				if gap.Source == source && from < to && a.To > from && a.From < to {
-					all = append(all, fmt.Sprintf("%s says OK at %.1f s, and the client has had no answer since %.1f s", a.Member, min(a.To, to).Seconds(), gap.From.Seconds()))
+					all = append(all, fmt.Sprintf("%s reported the status OK at %.1f s into the run, "+
+						"although the client had received no answer since %.1f s",
+						a.Member, min(a.To, to).Seconds(), gap.From.Seconds()))
 				}
 			}
 		}
@@ -99,25 +104,28 @@ func falsity(h History, told Told, e Event) string {
 	switch e.What {
 	case Holds:
 		if covered(h.of(Address), e.Member, e.At-dated, e.At+dated) == 0 {
-			return fmt.Sprintf("that %s holds it, which it did not", e.Member)
+			return fmt.Sprintf("the event says that %s holds the VIP, but that node did not have the address", e.Member)
 		}
 		if e.InOrder && wasEnded(h, e) {
-			return fmt.Sprintf("that %s released the VIP cleanly, which it did not", e.Former)
+			return fmt.Sprintf("the event says that %s released the VIP cleanly, but the lab had stopped that node by force",
+				e.Former)
 		}
 		if answered := covered(h.of(ARP), "", e.At-e.Gap, e.At); answered > dated && !e.Unsure {
-			return fmt.Sprintf("that nobody held it for %v, and the client got answers for %v of that", e.Gap, answered.Round(time.Millisecond))
+			return fmt.Sprintf("the event says that no node held the VIP for %v, but the client received answers for %v of that time",
+				quote.Duration(e.Gap), quote.Duration(answered))
 		}
 	case Nobody:
 		if covered(h.of(ARP), "", e.At, e.At+e.Gap) > max(dated, e.Gap/2) && !excused(h, told, e) {
-			return "that nobody holds it, while the client got answers, and do not correct that"
+			return "the event says that no node holds the VIP, but the client was receiving answers, and no later event corrects this"
 		}
 	case ServiceRuns:
 		if served := covered(h.of(told.Service), "", e.At-e.Gap, e.At); served > dated && !e.Unsure && h.Name == "" {
-			return fmt.Sprintf("that there was no service for %v, and the client was served for %v of that", e.Gap, served.Round(time.Millisecond))
+			return fmt.Sprintf("the event says that there was no service for %v, but the client was served for %v of that time",
+				quote.Duration(e.Gap), quote.Duration(served))
 		}
 	case Corrected:
 		if covered(h.of(Address), e.Member, 0, e.At) == 0 {
-			return fmt.Sprintf("that %s has held it, which it has not", e.Member)
+			return fmt.Sprintf("the event says that %s has held the VIP, but that node had never had the address", e.Member)
 		}
 	}
 	return ""

@@ -33,17 +33,21 @@ func TestWhatMembersTellIsJudged(t *testing.T) {
 		events  []verify.Event
 		lie     string
 	}{
-		"OK while it finds out":       {ok(0, 11*s), nil, ""},
-		"OK for too long":             {ok(0, 13*s), nil, "w1 says OK at 13.0 s"},
-		"OK too early":                {ok(13*s, 20*s), nil, "w1 says OK"},
-		"the true holder and gap":     {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Former: "n1", Gap: 4 * s}}, ""},
-		"a holder that never was":     {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "fe80::1"}}, "that fe80::1 holds it"},
-		"a gap that is too long":      {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Gap: 7 * s}}, "nobody held it for 7s"},
-		"the same as an upper limit":  {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Gap: 7 * s, Unsure: true}}, ""},
-		"a power failure in order":    {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Former: "n1", InOrder: true}}, "n1 released the VIP cleanly"},
-		"an outage that never was":    {nil, []verify.Event{{What: verify.ServiceRuns, At: 25 * s, Member: "n2", Gap: 5 * s}}, "no service for 5s"},
+		"OK while it finds out":   {ok(0, 11*s), nil, ""},
+		"OK for too long":         {ok(0, 13*s), nil, "w1 reported the status OK at 13.0 s"},
+		"OK too early":            {ok(13*s, 20*s), nil, "w1 reported the status OK"},
+		"the true holder and gap": {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Former: "n1", Gap: 4 * s}}, ""},
+		"a holder that never was": {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "fe80::1"}},
+			"that fe80::1 holds the VIP"},
+		"a gap that is too long": {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Gap: 7 * s}},
+			"no node held the VIP for 7.0 s"},
+		"the same as an upper limit": {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Gap: 7 * s, Unsure: true}}, ""},
+		"a power failure in order": {nil, []verify.Event{{What: verify.Holds, At: 14 * s, Member: "n2", Former: "n1", InOrder: true}},
+			"n1 released the VIP cleanly"},
+		"an outage that never was": {nil, []verify.Event{{What: verify.ServiceRuns, At: 25 * s, Member: "n2", Gap: 5 * s}},
+			"no service for 5.0 s"},
 		"nobody, while it is cut off": {nil, []verify.Event{nobody}, ""},
-		"nobody, and later OK":        {ok(25*s, 30*s), []verify.Event{nobody}, "do not correct that"},
+		"nobody, and later OK":        {ok(25*s, 30*s), []verify.Event{nobody}, "no later event corrects this"},
 		"nobody, and corrected":       {ok(25*s, 30*s), []verify.Event{nobody, {Teller: "w1", What: verify.Corrected, At: 25 * s, Member: "n2"}}, ""},
 	} {
 		h := powerFailure()
