@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // asker asks the daemon's loop for snapshots. Requests that arrive at the same time share one call, so a loop that
@@ -41,7 +43,7 @@ func (a *asker[S]) ask(ctx context.Context) (S, error) {
 		return c.snap, nil
 	case <-ctx.Done():
 		var none S
-		return none, fmt.Errorf("the daemon has not answered within %v", answerWithin)
+		return none, fmt.Errorf("the daemon has not answered within %v", quote.Duration(answerWithin))
 	}
 }
 

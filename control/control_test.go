@@ -295,7 +295,7 @@ func TestLoopThatHangsIsSaid(t *testing.T) {
 	defer close(hung)
 	l.set(func(l *loop) { l.hung = hung })
 	_, err := dial(t, dir).Snapshot(t.Context())
-	wantError(t, err, "cannot answer", "the daemon has not answered within 2s")
+	wantError(t, err, "cannot answer", "the daemon has not answered within 2.0 s")
 	if !errors.Is(err, ErrUnreachable) {
 		t.Errorf("%v does not wrap ErrUnreachable", err)
 	}

@@ -3,6 +3,8 @@ package fencing
 import (
 	"fmt"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Ban keeps a fenced node out of a claim until the cause is gone and the ban's time is over, or until an operator
@@ -61,7 +63,7 @@ func (b *Ban) Look(now time.Time, s Surroundings) (over string) {
 	case s.Holder == "" && s.Ready == "":
 		return "the cause is gone and no other node is available to take the VIP"
 	case s.Holder == "" && now.Sub(b.vacant) >= s.Patience:
-		return fmt.Sprintf("the cause is gone and nobody has taken the VIP for %v", s.Patience)
+		return fmt.Sprintf("the cause is gone and nobody has taken the VIP for %v", quote.Duration(s.Patience))
 	default:
 		b.waits = forTime
 	}

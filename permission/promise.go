@@ -45,7 +45,8 @@ func (p *Promises) Grant(now time.Time, r arbiter.Request) (why string) {
 	g, free := p.given[r.Claim], p.freeAt()
 	switch {
 	case r.Bind <= 0 || r.Bind > LongestPromise:
-		return fmt.Sprintf("a vote lasting %v was requested, but the duration must be above 0 and at most %v", r.Bind, LongestPromise)
+		return fmt.Sprintf("a vote lasting %v was requested, but the duration must be above 0 and at most %v",
+			quote.Duration(r.Bind), quote.Duration(LongestPromise))
 	case now.Before(free):
 		return fmt.Sprintf("this member has just started, and a vote that it gave before the restart may still be valid for "+
 			"another %v", quote.Duration(free.Sub(now)))

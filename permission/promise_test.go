@@ -99,11 +99,11 @@ func TestPromises(t *testing.T) {
 		{"not for ever, and not for no time", []step{
 			{
 				ms: 1000, ask: asks(1, "n2", 25*time.Hour),
-				why: "a vote lasting 25h0m0s was requested, but the duration must be above 0 and at most 24h0m0s", to: "",
+				why: "a vote lasting 25 h was requested, but the duration must be above 0 and at most 24 h", to: "",
 			},
 			{
 				ms: 1000, ask: asks(1, "n2", 0),
-				why: "a vote lasting 0s was requested, but the duration must be above 0 and at most 24h0m0s", to: "",
+				why: "a vote lasting 0 ms was requested, but the duration must be above 0 and at most 24 h", to: "",
 			},
 		}},
 	} {

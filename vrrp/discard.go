@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Cause says why a well-formed advert was dropped: it does not match the configuration. The zero Cause means
@@ -113,7 +115,7 @@ func (m *Machine) mismatch(p Packet, source netip.Addr) (Cause, string) {
 		case p.AdvertInterval != ours.AdvertInterval:
 			// RFC 3768 section 7.1; keepalived drops even a priority 0 for it (measured).
 			return CauseInterval, fmt.Sprintf("the advert has an advertisement interval of %v, but this node uses %v",
-				p.AdvertInterval, ours.AdvertInterval)
+				quote.Duration(p.AdvertInterval), quote.Duration(ours.AdvertInterval))
 		}
 	}
 	if ours.AnyAddresses {

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // A renewal that takes longer than Renew counts as lost. So Renew has to be longer than renewals take, and the shorter it
@@ -216,7 +218,7 @@ func (l *Lease) Outlasts(d time.Duration) { l.pace.stored = d }
 func (l *Lease) capped() string {
 	if most := max(l.pace.set.Hold, l.pace.slow.known); l.cfg.Timing.Hold > most {
 		return fmt.Sprintf("; until all other nodes have stored the slower timing, each renewal of the lease lasts only %v. If one "+
-			"of those nodes is off, configure a slower `timing`", most)
+			"of those nodes is off, configure a slower `timing`", quote.Duration(most))
 	}
 	return ""
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/own"
 	programs "github.com/solovip/solovip/internal/script"
 	"github.com/solovip/solovip/internal/wait"
@@ -85,7 +86,7 @@ func (a *Agent) verify(ctx context.Context, switched *output) error {
 		case !time.Now().Before(end) && err != nil:
 			return err
 		case !time.Now().Before(end):
-			return fmt.Errorf("after %v, the node's power status is still %v", a.cfg.Verify, state)
+			return fmt.Errorf("after %v, the node's power status is still %v", quote.Duration(a.cfg.Verify), state)
 		}
 		if !wait.Pause(ctx, verifyEvery) {
 			return errors.Join(context.Cause(ctx), err)
@@ -185,7 +186,7 @@ func (a *Agent) call(ctx context.Context, action string) (output, error) {
 	}
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return output{}, fmt.Errorf("%s action=%s: killed after %v", a.cfg.Program, action, a.cfg.Timeout)
+		return output{}, fmt.Errorf("%s action=%s: killed after %v", a.cfg.Program, action, quote.Duration(a.cfg.Timeout))
 	case ctx.Err() != nil:
 		return output{}, fmt.Errorf("%s action=%s: %w", a.cfg.Program, action, ctx.Err())
 	case err != nil && !errors.Is(err, exec.ErrWaitDelay): // that is exit status 0, with such a child

@@ -159,7 +159,7 @@ func TestConfused(t *testing.T) {
 func TestHangs(t *testing.T) {
 	a, file := device(t, "hangs")
 	a.cfg.Timeout = 500 * time.Millisecond
-	if _, err := a.call(t.Context(), "off"); err == nil || !strings.Contains(err.Error(), "killed after 500ms") {
+	if _, err := a.call(t.Context(), "off"); err == nil || !strings.Contains(err.Error(), "killed after 500 ms") {
 		t.Errorf("ended with %v", err)
 	}
 	for _, pid := range noted(file) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/solovip/solovip/internal/boottime"
 	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/repeats"
 )
 
@@ -210,7 +211,7 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 		left := until.Sub(start.Add(slack))
 		if left > maxHold {
 			return fmt.Errorf("cannot unblock %s in nftables for %v: the deadline is implausibly far away (it must be based on "+
-				"CLOCK_BOOTTIME)", list(addrs), left)
+				"CLOCK_BOOTTIME)", list(addrs), quote.Duration(left))
 		}
 		if left < minHold {
 			break

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/wait"
 )
 
@@ -156,10 +157,10 @@ func (f *family) kill() error {
 func stillThere(signalled []process) error {
 	for _, p := range signalled {
 		if !p.ended() {
-			return fmt.Errorf("process %d is still running %v after SIGKILL", p.pid, killLimit)
+			return fmt.Errorf("process %d is still running %v after SIGKILL", p.pid, quote.Duration(killLimit))
 		}
 	}
-	return fmt.Errorf("new processes still appear %v after the first SIGKILL", killLimit)
+	return fmt.Errorf("new processes still appear %v after the first SIGKILL", quote.Duration(killLimit))
 }
 
 // descendants returns those of all processes that descend from the given ones, and are not among them.

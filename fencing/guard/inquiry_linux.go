@@ -7,6 +7,8 @@ import (
 	"maps"
 	"path/filepath"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 const (
@@ -77,7 +79,7 @@ func (c *cages) list(sources []containers) error {
 	for i, s := range sources {
 		all, err := s.all(ctx)
 		if ctx.Err() != nil {
-			return fmt.Errorf("%s %w within %v", filepath.Base(s.program()[0]), errMute, engineLimit)
+			return fmt.Errorf("%s %w within %v", filepath.Base(s.program()[0]), errMute, quote.Duration(engineLimit))
 		}
 		c.answered()
 		var own []container

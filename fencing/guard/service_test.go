@@ -273,7 +273,7 @@ func TestAStartThatFails(t *testing.T) {
 		}, fmt.Sprintf(" (process %d), so its start command has failed (exit status 1), after it said \u201c12:30:00 bind() to 0.0.0.0:%s", os.Getpid(), port)},
 		{"status hangs", func(p *place) Config {
 			return Config{Start: sh(stays, p.path("pid")), Status: sh("sleep 1000"), StartTimeout: 300 * time.Millisecond}
-		}, "start_timeout (300ms) has expired"},
+		}, "start_timeout (300 ms) has expired"},
 		{"no room for the run file", func(p *place) Config {
 			check(t, os.Remove(p.dir))
 			check(t, os.WriteFile(p.dir, nil, 0o600)) // where the run directory was: a directory that is missing is made anew

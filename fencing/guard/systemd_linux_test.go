@@ -330,7 +330,7 @@ func TestRealSystemd(t *testing.T) {
 	})
 	check(t, err)
 	t.Cleanup(g.Close)
-	wantError(t, g.Start(t.Context(), nil), "start_timeout (1s) has expired")
+	wantError(t, g.Start(t.Context(), nil), "start_timeout (1.0 s) has expired")
 	wantState(t, g, Stopped)
 
 	for given, want := range map[string]string{"alias.service": "web.service", "web.service": "web.service", "absent.service": "absent.service"} {

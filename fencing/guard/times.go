@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // NoLimit is the StartTimeout or Grace of a unit that is limited only by its own timeouts. With commands such a Grace is Patience.
@@ -46,7 +48,9 @@ type limit struct {
 	time    time.Duration
 }
 
-func (l limit) Error() string { return fmt.Sprintf("%s (%v) has expired", l.keyword, l.time) }
+func (l limit) Error() string {
+	return fmt.Sprintf("%s (%v) has expired", l.keyword, quote.Duration(l.time))
+}
 
 func (limit) Unwrap() error { return context.DeadlineExceeded }
 

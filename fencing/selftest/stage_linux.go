@@ -18,6 +18,7 @@ import (
 
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/descriptor"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/witness"
@@ -59,7 +60,7 @@ func runStage(ctx context.Context, opt Options) error {
 	go s.eye.hearUDP()
 	go s.eye.hearARP()
 	s.say("%s: a test process holds an address with a permission of %v, which it renews every %v. The process is frozen %d times\n",
-		kernel(), hold, renew, opt.Rounds)
+		kernel(), quote.Duration(hold), quote.Duration(renew), opt.Rounds)
 	var margins []time.Duration
 	failed := false
 	for i := 0; len(margins) < 2*opt.Rounds; i++ {
@@ -68,7 +69,7 @@ func runStage(ctx context.Context, opt Options) error {
 			return err
 		}
 		if r.blind > blindLimit && r.udp >= 0 && r.arp >= 0 {
-			s.say("round %d  skipped: this machine was too busy, and sent no probes for %v\n", i+1, round(r.blind))
+			s.say("round %d  skipped: this machine was too busy, and sent no probes for %v\n", i+1, quote.Duration(r.blind))
 			if i+1 >= attempts*opt.Rounds {
 				return errBusy
 			}
@@ -80,7 +81,7 @@ func runStage(ctx context.Context, opt Options) error {
 			i+1, round(r.udp), round(r.arp), round(r.off))
 	}
 	if failed {
-		s.say("FAILED: the address still answered after the deadline, or was not removed within %v\n", addressLimit)
+		s.say("FAILED: the address still answered after the deadline, or was not removed within %v\n", quote.Duration(addressLimit))
 		return ErrFailed
 	}
 	s.sayLate(ctx, -slices.Min(margins))
@@ -101,7 +102,7 @@ func (s *stage) sayLate(ctx context.Context, seen time.Duration) {
 		return
 	}
 	s.say("this kernel may block an expired VIP up to %v late (X); with `timing auto`, a node measures this itself when it starts\n",
-		witness.LateBy(max(late, seen)))
+		quote.Duration(witness.LateBy(max(late, seen))))
 }
 
 func (s *stage) say(format string, args ...any) {

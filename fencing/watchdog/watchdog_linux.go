@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Device is an open watchdog. It is not safe for concurrent use.
@@ -71,7 +72,7 @@ func (d *Device) SetTimeout(timeout time.Duration) (time.Duration, error) {
 	}
 	// The option bits do not tell whether this works.
 	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int(timeout/time.Second)); err != nil && !d.driver.keepsTimeout(err) {
-		return 0, fmt.Errorf("set the timeout of the watchdog %s to %v: %w", d.path, timeout, err)
+		return 0, fmt.Errorf("set the timeout of the watchdog %s to %v: %w", d.path, quote.Duration(timeout), err)
 	}
 	seconds, err := unix.IoctlGetInt(fd, unix.WDIOC_GETTIMEOUT)
 	if err == nil && seconds <= 0 {
@@ -120,7 +121,8 @@ func (d *Device) Pet(by time.Time) error {
 func (d *Device) Disarm() error {
 	_, err := d.file.WriteString("V") // the magic character: closing the device now stops the timer
 	if err != nil {
-		err = fmt.Errorf("stop the watchdog %s: %w: the watchdog will reset this machine within %v", d.path, err, d.timeout)
+		err = fmt.Errorf("stop the watchdog %s: %w: the watchdog will reset this machine within %v",
+			d.path, err, quote.Duration(d.timeout))
 	}
 	return errors.Join(err, d.Close())
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
+	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/lvs"
 )
@@ -85,7 +86,7 @@ func findFamily(ctx context.Context) (int, error) {
 		modprobe.WaitDelay = time.Second // an install command of modprobe.d may keep the output open after the timeout
 		out, failed := modprobe.CombinedOutput()
 		if failed != nil && ctx.Err() != nil {
-			failed = fmt.Errorf("modprobe did not finish within %v: %w", loadLimit, ctx.Err())
+			failed = fmt.Errorf("modprobe did not finish within %v: %w", quote.Duration(loadLimit), ctx.Err())
 		}
 		if family, err = askFamily(); err != nil && failed != nil {
 			return 0, fmt.Errorf("%w: %s", ErrNotLoaded, strings.TrimSuffix(failed.Error()+": "+strings.TrimSpace(string(out)), ": "))

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/server/v3/embed"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // Config says what to serve, where, and from which directory.
@@ -165,7 +167,7 @@ func (s *Server) serve(ctx context.Context, e *embed.Etcd, f *front, ready func(
 	case err := <-e.Err():
 		return fmt.Errorf("witness server: %w", err)
 	case <-time.After(readyLimit):
-		return damaged(s.cfg.DataDir, fmt.Sprintf("etcd was still not ready after %v", readyLimit))
+		return damaged(s.cfg.DataDir, fmt.Sprintf("etcd was still not ready after %v", quote.Duration(readyLimit)))
 	}
 	e.Server.Backend().ForceCommit() // a new database has its member before anything is confirmed
 	s.serving.Store(true)

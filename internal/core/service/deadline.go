@@ -3,6 +3,8 @@ package service
 import (
 	"fmt"
 	"time"
+
+	"github.com/solovip/solovip/internal/core/quote"
 )
 
 // A guard's own timeouts are generous, because a slow start is better than none. This file has shorter deadlines, which apply only while
@@ -62,7 +64,7 @@ func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation
 	if now.Before(deadline) {
 		return nil, deadline
 	}
-	why := fmt.Sprintf("%s, even %v after the service was started", m.symptom.Why, budget)
+	why := fmt.Sprintf("%s, even %v after the service was started", m.symptom.Why, quote.Duration(budget))
 	return &Observation{Sign: overdue, Why: why, countsAs: countsAs}, time.Time{}
 }
 
@@ -93,7 +95,7 @@ func (o Observation) Final(rules Rules) Observation {
 // CutShort returns the failure to pass to Observe when a start is still unhealthy at its time limit. The failure uses up all restarts,
 // because clients are waiting and another node can take over.
 func (m *Machine) CutShort(rules Rules, limit time.Duration) Observation {
-	why := fmt.Sprintf("%s, even %v after the service was started", m.symptom.Why, limit)
+	why := fmt.Sprintf("%s, even %v after the service was started", m.symptom.Why, quote.Duration(limit))
 	return Observation{Sign: overdue, Why: why, countsAs: rules.Tries}
 }
 
@@ -104,7 +106,8 @@ func (m *Machine) overduePromotion(now time.Time, rules Rules) (failure *Observa
 	if now.Before(deadline) {
 		return nil, deadline
 	}
-	why := fmt.Sprintf("%s after %v; to allow more time, set start_timeout in the guard", m.symptom.Why, promotionBudget)
+	why := fmt.Sprintf("%s after %v; to allow more time, set start_timeout in the guard",
+		m.symptom.Why, quote.Duration(promotionBudget))
 	// It uses up all tries, because a restart would only begin it anew.
 	return &Observation{Sign: overdue, Why: why, countsAs: rules.Tries}, time.Time{}
 }
