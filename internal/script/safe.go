@@ -65,8 +65,12 @@ func safeFile(path string) error {
 		}
 		if info.Mode()&fs.ModeSymlink != 0 {
 			to, err := os.Readlink(done)
-			if links++; err != nil || links > maxLinks {
-				return fmt.Errorf("%s: too many symbolic links: %w", path, err)
+			if err != nil {
+				return err
+			}
+			links++
+			if links > maxLinks {
+				return fmt.Errorf("%s: too many symbolic links", path)
 			}
 			if !filepath.IsAbs(to) {
 				to = filepath.Join(filepath.Dir(done), to)

@@ -13,6 +13,7 @@ import (
 // with a slash stands for all packages in that folder, which may also import each other. A new package goes into such a folder.
 var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	// Tools for all packages.
+	{anyPackage, ""},
 	{"internal/format", ""},
 	{"internal/wait", ""},
 	{"internal/descriptor", ""},
@@ -50,13 +51,12 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/browser", ""}, // for tests of pages
 
 	// The pure core: it decides.
-	{"internal/core/quote", ""},
-	{"health", "internal/core/quote"},
-	{"arbiter", "health internal/core/quote internal/format internal/succession"},
+	{"health", ""},
+	{"arbiter", "health internal/format internal/succession"},
 	{"vrrp", ""},
 	{"bfd", ""},
 	{"holding", ""},
-	{"witness", "arbiter internal/core/quote internal/format internal/succession"},
+	{"witness", "arbiter internal/format internal/succession"},
 	{"internal/bucket", "arbiter internal/format internal/succession"},
 	{"fencing", "arbiter internal/format"},
 	{"lvs", ""},
@@ -64,30 +64,30 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"internal/core/backoff", ""},
 	{"internal/core/contact", ""},
 	{"internal/core/healthcheck", ""},
-	{"internal/core/readiness", "arbiter health internal/core/quote internal/format"},
+	{"internal/core/readiness", "arbiter health internal/format"},
 	{"internal/core/pacing", ""},
 	{"internal/core/preset", ""},
 	{"internal/core/standing", "internal/core/readiness"},
 	{"internal/core/damping", "arbiter internal/core/backoff internal/core/readiness"},
-	{"status", "arbiter fencing health internal/core/quote internal/core/readiness internal/format internal/shellword"},
+	{"status", "arbiter fencing health internal/core/readiness internal/format internal/shellword"},
 	{"internal/core/grant", "arbiter fencing internal/bucket status witness"},
 	{"internal/core/service", "internal/core/backoff status"},
 	{"internal/core/membership", "arbiter"},
 	{"internal/core/stopvote", "arbiter witness"},
 	{"internal/core/tokens", "arbiter"},
 	{"internal/core/trust", "arbiter"},
-	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/core/membership internal/core/quote " +
+	{"permission", "arbiter fencing internal/bucket internal/core/grant internal/core/membership " +
 		"internal/core/stopvote " +
 		"internal/core/tokens internal/core/trust internal/succession status witness"},
 	{"internal/core/diagnose", "arbiter fencing health internal/bucket internal/core/contact internal/core/healthcheck " +
-		"internal/core/quote internal/core/readiness internal/shellword lvs permission status vrrp witness"},
+		"internal/core/readiness internal/shellword lvs permission status vrrp witness"},
 	{"internal/core/tracking", ""},
-	{"internal/core/timeline", "health internal/core/quote status"},
+	{"internal/core/timeline", "health status"},
 	{"internal/core/watchdog", "witness"},
-	{"internal/core/wording", "arbiter internal/core/diagnose internal/core/quote internal/core/readiness internal/core/tracking " +
+	{"internal/core/wording", "arbiter internal/core/diagnose internal/core/readiness internal/core/tracking " +
 		"internal/shellword status vrrp"},
 	{"node", "arbiter fencing health internal/bucket internal/core/damping internal/core/diagnose internal/core/grant " +
-		"internal/core/healthcheck internal/core/quote internal/core/readiness internal/core/service internal/core/timeline " +
+		"internal/core/healthcheck internal/core/readiness internal/core/service internal/core/timeline " +
 		"internal/core/tracking internal/core/watchdog internal/core/wording internal/format internal/shellword internal/succession " +
 		"internal/core/pacing internal/core/standing permission status vrrp witness"},
 	{"mesh/fresh", ""},
@@ -122,7 +122,7 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"checks/runner", "checks checks/probe config/virtual internal/boottime internal/numberfile lvs"}, // runs probes as checks decides
 	{"internal/source", "internal/urgent"},
 	{"internal/adapter/", "config internal/bucket internal/recent internal/wait"}, // the stores of bucket
-	{"witness/etcd", "internal/core/contact internal/core/quote internal/format internal/recent internal/source internal/wait witness"},
+	{"witness/etcd", "internal/core/contact internal/format internal/recent internal/source internal/wait witness"},
 	{"witness/server", "internal/format internal/repeats internal/urgent internal/wait witness"},
 	{"enrol", "internal/core/preset internal/durable internal/fair internal/format internal/repeats"},
 	{"fencing/gate", "internal/boottime internal/core/grant internal/host/ internal/repeats"},
@@ -138,8 +138,8 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 
 	// The status of a daemon: over the socket, and as text.
 	{"control", "arbiter health internal/descriptor internal/durable internal/fair internal/host/ lvs status"},
-	{"control/text", "arbiter fencing health internal/core/quote lvs status"},
-	{"control/page", "arbiter control control/text health internal/core/quote internal/core/timeline lvs status"},
+	{"control/text", "arbiter fencing health lvs status"},
+	{"control/page", "arbiter control control/text health internal/core/timeline lvs status"},
 	{"control/ports", "internal/fair internal/wait status"},
 	{"control/metrics", "arbiter control control/page control/ports fencing health lvs status"}, // one port for both
 	{"control/remote", "config control control/ports internal/repeats"},
@@ -215,10 +215,13 @@ var layers = []struct{ pkg, may string }{ //nolint:gochecknoglobals // a table
 	{"deploy", ""},
 
 	{"cmd/solovip", "arbiter checks/probe config config/upgrade config/virtual control control/text enrol fencing fencing/ledger " +
-		"fencing/selftest health internal/command/ internal/core/quote internal/core/timeline internal/daemon/ internal/filewatch " +
+		"fencing/selftest health internal/command/ internal/core/timeline internal/daemon/ internal/filewatch " +
 		"internal/own internal/shellword internal/wait lab lab/split lvs lvs/daemon mesh node/daemon node/guardian node/launch " +
 		"internal/core/diagnose internal/core/preset node/settings status status/history witness"},
 }
+
+// anyPackage may be imported by every package, so that all messages can write a duration in the same way.
+const anyPackage = "internal/core/quote"
 
 // anyTest has the tools that every test may import.
 const anyTest = "internal/authority internal/await internal/browser internal/cable internal/deadfs internal/format internal/golden internal/port internal/postbox internal/testing/"
@@ -280,7 +283,7 @@ func importsPointDownwards(t *Tree) []Finding {
 	found := layersAreInOrder()
 	may := map[string][]string{}
 	for _, l := range layers {
-		may[l.pkg] = strings.Fields(l.may)
+		may[l.pkg] = append(strings.Fields(l.may), anyPackage)
 	}
 	for _, s := range t.Go {
 		own := layerOf(s.Dir)

@@ -200,8 +200,11 @@ func LinksTo(addrs []netip.Addr) ([]string, error) {
 // nextHop returns the next hop to an address, and the interface.
 func nextHop(to netip.Addr) (hop netip.Addr, link string, err error) {
 	routes, err := netlink.RouteGet(to.AsSlice())
-	if err != nil || len(routes) == 0 {
+	if err != nil {
 		return netip.Addr{}, "", fmt.Errorf("find the route to %s: %w", to, err)
+	}
+	if len(routes) == 0 {
+		return netip.Addr{}, "", fmt.Errorf("there is no route to %s", to)
 	}
 	found, err := netlink.LinkByIndex(routes[0].LinkIndex)
 	if err != nil {
