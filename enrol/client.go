@@ -184,9 +184,9 @@ func unanswered(server netip.AddrPort, err error) error {
 			server.Port(), err)
 	}
 	if cert, ok := errors.AsType[x509.CertificateInvalidError](err); ok && cert.Reason == x509.Expired {
-		return fmt.Errorf("the clocks of this host and the witness differ by more than a day (this host's clock says %s). "+
+		return fmt.Errorf("the clocks of this host and %v differ by more than a day (this host's clock says %s). "+
 			"Correct the wrong clock, and run this again: %w",
-			time.Now().UTC().Format("2006-01-02 15:04 MST"), cert)
+			server.Addr(), time.Now().UTC().Format("2006-01-02 15:04 MST"), cert)
 	}
-	return fmt.Errorf("the request to the witness failed: %w", err)
+	return fmt.Errorf("the request to %v failed: %w", server, err)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"log"
@@ -381,5 +382,15 @@ func TestTimeoutNamesThePort(t *testing.T) {
 	err := unanswered(netip.MustParseAddrPort("192.0.2.13:7947"), context.DeadlineExceeded)
 	if !strings.Contains(err.Error(), "Open TCP port 7947") {
 		t.Error(err)
+	}
+}
+
+// In a pair without a witness the other node runs the service, so an error names the host by its address.
+func TestErrorsNameTheHostThatWasAsked(t *testing.T) {
+	for _, cause := range []error{io.ErrUnexpectedEOF, x509.CertificateInvalidError{Reason: x509.Expired}} {
+		got := unanswered(netip.MustParseAddrPort("192.0.2.11:7947"), cause).Error()
+		if !strings.Contains(got, "192.0.2.11") || strings.Contains(got, "witness") {
+			t.Error(got)
+		}
 	}
 }

@@ -111,13 +111,19 @@ type listing struct {
 	printed     map[string]bool // by the event in JSON; with the damaged lines
 }
 
+// adviseRoot adds the remedy to an error from reading the state directory, if root would not have got that error.
+func adviseRoot(err error) error {
+	if errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("%w: run this command as root", err)
+	}
+	return err
+}
+
 // next prints the events that were not printed yet. A fencing may come later than an event that is younger.
 func (l *listing) next() error {
 	events, damaged, err := l.read(l.stateDir)
-	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("%w: run this command as root", err)
-	} else if err != nil {
-		return err
+	if err != nil {
+		return adviseRoot(err)
 	}
 	for _, place := range damaged {
 		if !l.printed[place] {

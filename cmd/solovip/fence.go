@@ -97,7 +97,7 @@ func fenceHistoryCommand() *cli.Command {
 			}
 			history, err := ledger.Read(daemon.LedgerDir(c.String("state-dir")))
 			if err != nil {
-				return fmt.Errorf("%w: run this command as root", err)
+				return adviseRoot(err)
 			}
 			for _, damage := range history.Damaged {
 				if _, err := fmt.Fprintf(c.App.ErrWriter, "solovip: %v\n", damage); err != nil {

@@ -135,3 +135,13 @@ func TestFenceHistory(t *testing.T) {
 		t.Errorf("without a ledger: code %d, %s", code, out)
 	}
 }
+
+func TestFenceHistoryAdvisesRootOnlyForAPermissionError(t *testing.T) {
+	code, _, errOut := solovip(t, "fence", "history", "--state-dir", putFile(t, t.TempDir(), "file", ""))
+	if code != exitFailed || !strings.Contains(errOut, "not a directory") || strings.Contains(errOut, "as root") {
+		t.Errorf("the state directory is a file: code %d, %s", code, errOut)
+	}
+	if err := adviseRoot(&os.PathError{Op: "open", Path: "x", Err: os.ErrPermission}); !strings.Contains(err.Error(), "as root") {
+		t.Errorf("without permission: %v", err)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 
 	"github.com/solovip/solovip/internal/durable"
 )
@@ -99,13 +100,21 @@ func (l *Log) flush() error {
 				_ = l.file.Close() // after an error the next attempt opens the file again
 				l.file = nil
 			}
-			return fmt.Errorf("%w (records waiting in memory: %d; records dropped, which are now only in the log: %d): "+
-				"free some disk space in %s",
-				err, lines(l.waiting), l.dropped, l.cfg.Dir)
+			return l.explain(err)
 		}
 		l.waiting = slices.Delete(l.waiting, 0, 1)
 	}
 	return nil
+}
+
+// explain adds to a write error what has become of the records, and the remedy if the disk is full.
+func (l *Log) explain(err error) error {
+	err = fmt.Errorf("%w (records waiting in memory: %d; records dropped, which are now only in the log: %d)",
+		err, lines(l.waiting), l.dropped)
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return fmt.Errorf("%w: free some disk space in %s", err, l.cfg.Dir)
+	}
+	return err
 }
 
 // lines returns how many lines the texts have.

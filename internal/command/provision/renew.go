@@ -46,8 +46,10 @@ func (h Host) Renew(ctx context.Context, opt RenewOptions) (err error) {
 	cert, certErr := os.ReadFile(h.cert())
 	ca, caErr := os.ReadFile(h.ca())
 	key, keyErr := os.ReadFile(h.key())
-	if err := cmp.Or(certErr, caErr, keyErr); err != nil {
+	if err := cmp.Or(certErr, caErr, keyErr); errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("this host was not set up with `solovip join`: %w", err)
+	} else if err != nil {
+		return fmt.Errorf("the certificate files of this host cannot be read: %w", err)
 	}
 	id := enrol.Identity{Cert: cert, CA: ca, Key: key}
 	site, _ := h.site(nil)

@@ -177,6 +177,23 @@ func TestRenewSaysWhatItDid(t *testing.T) {
 	}
 }
 
+// A certificate that exists but cannot be read does not mean that the host has never joined.
+func TestRenewTellsMissingFromUnreadable(t *testing.T) {
+	t.Parallel()
+	const notJoined = "not set up with `solovip join`"
+	h := Host{Dir: Dir(t.TempDir())}
+	if got := fmt.Sprint(h.Renew(t.Context(), RenewOptions{})); !strings.Contains(got, notJoined) {
+		t.Errorf("without a certificate: %s", got)
+	}
+	if err := os.MkdirAll(h.cert(), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	got := fmt.Sprint(h.Renew(t.Context(), RenewOptions{}))
+	if !strings.Contains(got, "cannot be read") || strings.Contains(got, notJoined) {
+		t.Errorf("the certificate is a directory: %s", got)
+	}
+}
+
 // A witness with a new address gets a certificate for it, once the host has that address.
 func TestCertificateFollowsTheWitnessAddress(t *testing.T) {
 	t.Parallel()

@@ -1,7 +1,9 @@
 package trial
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"strings"
 	"text/tabwriter"
@@ -117,8 +119,10 @@ func (s Server) now() string {
 func (r Report) Summary() string {
 	text := fmt.Sprintf("real servers: %d up, %d down, %d not checked\n", r.Count(Up), r.Count(Down), r.Count(Unchecked))
 	switch {
-	case r.Unread != nil:
+	case errors.Is(r.Unread, fs.ErrPermission):
 		return text + fmt.Sprintf("the IPVS table cannot be read (reading it requires root): %v\n", r.Unread)
+	case r.Unread != nil:
+		return text + fmt.Sprintf("the IPVS table cannot be read: %v\n", r.Unread)
 	case !r.HasTable:
 		return text + "this host has no IPVS table to compare with\n"
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/fstest"
 
@@ -66,12 +67,23 @@ func TestVerdicts(t *testing.T) {
 		"real servers: 2 up, 7 down, 1 not checked\nof the real servers that get traffic now, solovip would drop 5\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
-	for _, why := range []string{"/ill: status 503", "regex: missing closing )", "this real server is not in the configuration"} {
+	for _, why := range []string{
+		"/ill: status 503", "the regex is not valid: missing closing )", "this real server is not in the configuration",
+	} {
 		if table := report.Dropped().Table(); !strings.Contains(table, why) || strings.Contains(table, "10.9.0.3") {
 			t.Errorf("want %q, and only those that are dropped:\n%s", why, table)
 		}
 	}
 	if _, err := os.Stat(file); err == nil {
 		t.Error("the track_file was created")
+	}
+}
+
+func TestSummaryAsksForRootOnlyAfterAPermissionError(t *testing.T) {
+	for cause, wantRoot := range map[error]bool{syscall.EPERM: true, syscall.EACCES: true, os.ErrDeadlineExceeded: false} {
+		got := Report{Unread: fmt.Errorf("list the IPVS services: %w", cause)}.Summary()
+		if !strings.Contains(got, cause.Error()) || strings.Contains(got, "requires root") != wantRoot {
+			t.Errorf("%v: %s", cause, got)
+		}
 	}
 }

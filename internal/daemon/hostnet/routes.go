@@ -86,7 +86,7 @@ func (r Routes) limit(c *executor.Claim) {
 func (h *Host) keepSubnets() {
 	background.Every(h.bg.Ctx, 500*time.Millisecond, func() {
 		if err := h.Kernel.KeepSubnets(h.bg.Ctx, h.Placer.ClaimOf, h.subnetRestored); err != nil {
-			h.bg.Limited.Error("restoring the addresses of this host failed", "err", err)
+			h.bg.Limited.Error("cannot watch the routes to the VIPs' subnets; trying again", "err", err)
 		}
 	})
 }
@@ -94,7 +94,8 @@ func (h *Host) keepSubnets() {
 // subnetRestored logs the attempt to restore the route to the subnet of a virtual address.
 func (h *Host) subnetRestored(claim string, a holding.Address, err error) {
 	if err != nil {
-		h.bg.Limited.Error("restoring the addresses of this host failed", "err", fmt.Errorf("add the route to the subnet of %s: %w", a, err))
+		h.bg.Limited.Error("restoring the route to a VIP's subnet failed",
+			"err", fmt.Errorf("add the route to the subnet of %s: %w", a, err))
 		return
 	}
 	h.Repairs.Add("route", claim, a.String()+": the route to its subnet was missing")
