@@ -436,8 +436,8 @@ func TestScriptsThatCannotRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]string{
-		"global_defs {\n}\n":                     "add #!/bin/sh",
-		"global_defs {\nscript_user nobody\n}\n": "let nobody read and execute it",
+		"global_defs {\n}\n":                     "make #!/bin/sh",
+		"global_defs {\nscript_user nobody\n}\n": "give the user nobody permission to read and execute",
 	} {
 		cfg, report := Load("x.conf", Options{Dir: "/", FS: oneFile(text + "vrrp_script s {\nscript " + file + "\n}\n" +
 			"vrrp_instance V {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.0.0.3\n}\ntrack_script {\ns\n}\n}\n")})

@@ -210,7 +210,12 @@ func TestStopEndsWatchersAndRemovesTheSocket(t *testing.T) {
 func TestNoDaemonSaysWhatToDo(t *testing.T) {
 	dir := t.TempDir()
 	_, err := Dial(dir)
-	wantError(t, err, "no solovip is running", dir, "control.sock", "start it with", "--run-dir")
+	wantError(t, err, "no solovip is running", dir, "control.sock", "--run-dir")
+	if unconfigured(unitConf) {
+		wantError(t, err, "start solovip with")
+	} else {
+		wantError(t, err, "start it with")
+	}
 	if !errors.Is(err, ErrUnreachable) {
 		t.Errorf("%v does not wrap ErrUnreachable", err)
 	}

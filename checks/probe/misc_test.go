@@ -97,7 +97,7 @@ func TestMiscTimeout(t *testing.T) {
 	check := c.Check.(virtual.MiscCheck)
 	check.Timeout = shortly
 	c.Check = check
-	if got := soon(t, c, time.Minute); got.OK || got.Why != "/bin/sh: timeout: killed after 1s" {
+	if got := soon(t, c, time.Minute); got.OK || got.Why != "/bin/sh: timeout: killed after 1.0 s" {
 		t.Errorf("%+v", got)
 	}
 }

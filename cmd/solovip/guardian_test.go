@@ -70,9 +70,9 @@ func TestNodeCommandLines(t *testing.T) {
 		code       int
 	}{
 		{"node -nD --pid /nowhere/pid", "/nowhere/pid", exitFailed},
-		{"node --worker lvs", "no supervisor", exitUsage},
+		{"node --worker lvs", "only for processes that solovip starts itself", exitUsage},
 		{"node --log-format xml", "no log format", exitUsage},
-		{"node --worker vrrp", "no supervisor", exitUsage},
+		{"node --worker vrrp", "only for processes that solovip starts itself", exitUsage},
 		{"node --signum JSON", "36", 0},
 		{"node --help", "--use-file", 0},
 		{"node --what", "lists the flags", exitUsage},

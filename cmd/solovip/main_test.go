@@ -85,8 +85,11 @@ func TestUsage(t *testing.T) {
 		{"keepalived's flags", "node -t -nlD -f /nowhere/x.conf", 2, "/nowhere/x.conf", ""},
 		{"keepalived's long flags", "witness --config-test --dont-fork --log-console --log-detail --config-id a --use-file /nowhere/x.conf", 2, "/nowhere/x.conf", ""},
 		{"keepalived's flags without an effect", "node -t -DdGXRam -S 0 -x -P -r /run/v.pid -c /run/c.pid -b /run/b.pid -f /nowhere/x.conf", 2, "/nowhere/x.conf", ""},
-		{"a flag of keepalived that would need one", "node -V", 2, "", "solovip: --dont-release-vrrp of keepalived is not supported: another node"},
-		{"one with a value", "node -s blue", 2, "", "write net_namespace blue at the top of the configuration\n"},
+		{
+			"a flag of keepalived that would need one", "node -V", 2, "",
+			"solovip: keepalived's option --dont-release-vrrp is not supported: two nodes",
+		},
+		{"one with a value", "node -s blue", 2, "", "add net_namespace blue at the top of the configuration\n"},
 		{"lab", "lab list", 0, "failover", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -127,7 +130,7 @@ func TestKeygenMakesAKeyThatTheMeshTakes(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, errOut := solovip(t, "keygen", "-o", file)
-	if code != exitFailed || !strings.Contains(errOut, "not overwritten") {
+	if code != exitFailed || !strings.Contains(errOut, "will not be overwritten") {
 		t.Errorf("a key in use was overwritten: exit code %d, %s", code, errOut)
 	}
 	code, out, _ := solovip(t, "keygen")

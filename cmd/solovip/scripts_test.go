@@ -134,7 +134,7 @@ func TestCheckOfAScriptThatStopsKeepalived(t *testing.T) {
 		file := putFile(t, dir, "x.conf", "vrrp_script chk {\nscript \""+tt.script+"\"\n}\n"+instanceWith("VI_1", 51, "10.0.0.100/24", tt.tracks))
 		_, out, _ := solovip(t, "config", "check", file)
 		warned := strings.Contains(out, `x.conf:2:8: warning: vrrp_script "chk" releases the VIP`) && strings.Contains(out,
-			"write exit 1 instead")
+			"replace that command with exit 1")
 		if warned != (tt.want != "") || !strings.Contains(out, tt.want) || strings.Contains(out, "secret") {
 			t.Errorf("%s: want %q, got\n%s", tt.script, tt.want, out)
 		}

@@ -62,14 +62,14 @@ func TestSplitRefuses(t *testing.T) {
 		{"", "specify the traffic to drop, for example --block vrrp,mesh,witness"},
 		{"--block vrrp --for 5s", "specify the other host: --peer HOST"},
 		{"--block vrrp --peer 192.0.2.2", "set a time limit: --for 30s"},
-		{"--block vrrp --peer 192.0.2.2 --for 0s", "not 0s"},
+		{"--block vrrp --peer 192.0.2.2 --for 0s", "but 0s was requested"},
 		{"--block vrrp --peer 192.0.2.2 --for 11m", "add --long"},
-		{"--block vrrp --peer 192.0.2.2 --for 25h --long", "not 25h"},
-		{"--block carp --peer 192.0.2.2 --for 5s", "there are: vrrp, mesh, witness, ip, arp, all"},
-		{"--block vrrp --peer 192.0.2.2 --for 5s --direction up", "there are: both, in, out"},
+		{"--block vrrp --peer 192.0.2.2 --for 25h --long", "but 25h"},
+		{"--block carp --peer 192.0.2.2 --for 5s", "use one of: vrrp, mesh, witness, ip, arp, all"},
+		{"--block vrrp --peer 192.0.2.2 --for 5s --direction up", "use one of: both, in, out"},
 		{"--block vrrp --peer 192.0.2.1 --for 5s", "192.0.2.1 is this host itself"},
 		{"--block vrrp --peer nobody.invalid --for 5s", "not an address or a name in the configuration"},
-		{"--block all --peer 192.0.2.2 --for 5s", "say ip in place of all"}, // the operator's session comes from there
+		{"--block all --peer 192.0.2.2 --for 5s", "use ip instead of all"}, // the operator's session comes from there
 		{"--block vrrp --peer 192.0.2.2 --for 5s -f /nowhere/x.conf", "/nowhere/x.conf has errors"},
 		{"--block vrrp,mesh --peer 192.0.2.2 --for 5s", "Nothing was done: add --yes"}, // there is no terminal to ask on
 	} {

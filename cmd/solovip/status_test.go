@@ -166,7 +166,7 @@ func TestNoDaemon(t *testing.T) {
 	dir := t.TempDir()
 	for _, command := range []string{"status", "status --json", "status --watch", "fence status", "fence status --watch"} {
 		code, out, errOut := solovip(t, append(strings.Fields(command), "--run-dir", dir)...)
-		if code != exitFailed || out != "" || !strings.HasPrefix(errOut, "solovip: no solovip runs with run directory "+dir) {
+		if code != exitFailed || out != "" || !strings.HasPrefix(errOut, "solovip: no solovip is running with run directory "+dir) {
 			t.Errorf("%s: exit code %d, want %d; stdout %q, stderr %q", command, code, exitFailed, out, errOut)
 		}
 	}
@@ -242,7 +242,7 @@ func TestWatchOnATerminal(t *testing.T) {
 	seen.until("held by lb01")
 	seen.until("\x1b[J")
 	stop()
-	seen.until("has ended or does not answer any more")
+	seen.until("has exited or has stopped answering")
 	serveIn(t, dir, snap)
 	seen.until("held by lb01")
 	if err := cmd.Process.Signal(syscall.SIGINT); err != nil {

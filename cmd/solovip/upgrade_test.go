@@ -68,7 +68,8 @@ func TestConfigUpgrade(t *testing.T) {
 			if code != 0 {
 				t.Fatalf("exit code %d: %s", code, errOut)
 			}
-			for _, want := range append(tt.want, "include "+old, "systemctl disable nginx", "chk_nginx (keepalived.conf:2:12) fails wherever nginx is stopped",
+			for _, want := range append(tt.want, "include "+old, "systemctl disable nginx",
+				"chk_nginx (keepalived.conf:2:12) fails on every node where nginx is stopped",
 				"no backup could ever take over", "notify.sh:3: systemctl start nginx\n", "notify.sh:4: systemctl stop nginx\n") {
 				if !strings.Contains(text, want) {
 					t.Errorf("it does not say %q:\n%s", want, text)
@@ -233,7 +234,7 @@ func TestConfigUpgradeOfASharedCheck(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, out, errOut := solovip(t, "config", "upgrade", "--node", "lb01=10.0.0.11", "--node", "lb02=10.0.0.12", file)
-	if !strings.Contains(out, "chk_nginx is tracked by VI_6, too") || !strings.Contains(out, "one vrrp_sync_group") {
+	if !strings.Contains(out, "chk_nginx is also tracked by VI_6") || !strings.Contains(out, "one vrrp_sync_group") {
 		t.Errorf("%s%s", out, errOut)
 	}
 }

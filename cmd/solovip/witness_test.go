@@ -75,7 +75,7 @@ edge:1f  mail            NOBODY   -
 
 CLUSTER  MEMBER  ADDRESS    REACHABLE  LAST MESSAGE  VERSION  REPORTS
 edge:1f  lb02    10.0.0.12  yes        5 ms ago      1.2.3    web MASTER HOLDS prio 150 token 7
-edge:1f                                                       mail FAULT prio 150 token 2, would not take it: interface eth1 is down
+edge:1f                                                       mail FAULT prio 150 token 2, would not take the VIP: interface eth1 is down
 edge:2e  lb01    10.0.0.11  NO         never         -        -
 
 witness of 2 clusters (solovip 1.2.3); etcd at https://10.0.0.13:2379

@@ -38,7 +38,7 @@ func TestRunbookQuotesRealMessages(t *testing.T) {
 	}
 }
 
-// productStrings returns all string literals outside the tests and the lab, each on a line.
+// productStrings returns all strings outside the tests and the lab, each on a line. A string that is wrapped in the source is joined.
 func productStrings(t *testing.T) string {
 	t.Helper()
 	tree, err := Load(os.DirFS("../.."))
@@ -51,11 +51,23 @@ func productStrings(t *testing.T) string {
 			continue
 		}
 		for n := range ast.Preorder(s.AST) {
-			if literal, is := n.(*ast.BasicLit); is && literal.Kind == token.STRING {
-				text, _ := strconv.Unquote(literal.Value) // the parser has accepted it
-				all.WriteString(text + "\n")
+			switch n.(type) {
+			case *ast.BasicLit, *ast.BinaryExpr:
+				all.WriteString(constantText(n) + "\n")
 			}
 		}
 	}
 	return all.String()
+}
+
+// constantText returns the text of a string literal, or of a sum of strings. Any other operand becomes a line break.
+func constantText(n ast.Node) string {
+	if sum, is := n.(*ast.BinaryExpr); is && sum.Op == token.ADD {
+		return constantText(sum.X) + constantText(sum.Y)
+	}
+	if literal, is := n.(*ast.BasicLit); is && literal.Kind == token.STRING {
+		text, _ := strconv.Unquote(literal.Value) // the parser has accepted it
+		return text
+	}
+	return "\n"
 }

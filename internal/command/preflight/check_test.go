@@ -175,11 +175,12 @@ func TestCheckOpensWhatIsNotOfACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	const mail = "smtp_server 10.0.0.9\n}\nmail {\nusername u\npassword_file "
+	const noPipe = "the file exists, but is not a named pipe"
 	for global, want := range map[string]string{ // the only finding; empty: none
 		"notify_fifo DIR/pipe":            "",
 		"notify_fifo DIR/new":             "",
-		"notify_fifo DIR/open":            "x.conf:2:13: warning: no events are written to the notify FIFO DIR/open: it exists, but is not a named pipe",
-		"vrrp_notify_fifo DIR":            "x.conf:2:18: warning: no events are written to the notify FIFO DIR: it exists, but is not a named pipe",
+		"notify_fifo DIR/open":            "x.conf:2:13: warning: no events are written to the notify FIFO DIR/open: " + noPipe,
+		"vrrp_notify_fifo DIR":            "x.conf:2:18: warning: no events are written to the notify FIFO DIR: " + noPipe,
 		"lvs_notify_fifo DIR/nothing/new": "x.conf:2:17: warning: no events are written to the notify FIFO DIR/nothing/new: stat DIR/nothing: no such file",
 		mail + "DIR/secret":               "",
 		mail + "DIR/open":                 "x.conf:4:1: warning: password_file DIR/open has mode 0644",

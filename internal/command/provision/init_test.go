@@ -147,7 +147,7 @@ func TestInviteOneMore(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"lb02=192.0.2.12": "",
-		"lb02=192.0.2.15": "lb02 has the address 192.0.2.12",
+		"lb02=192.0.2.15": "lb02 already has the address 192.0.2.12",
 		"lb04=192.0.2.13": "192.0.2.13 is already the address of w1 in the cluster main",
 		"l b=192.0.2.16":  "nothing was changed",
 	} {

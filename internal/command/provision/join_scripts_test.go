@@ -46,11 +46,11 @@ func joiningWithCheck(t *testing.T, command, weight, entry string) (joiner, stri
 // The refusal and the comment in the new file have the same remedy.
 func TestJoinNamesTheLinesOfACheckThatStopsKeepalived(t *testing.T) {
 	for _, c := range []struct{ weight, entry, remedy string }{
-		{"", "web", "write exit 1 instead: "},
-		{"weight 2", "web weight 0", "write exit 1 instead: "},
-		{"weight 2", "web", "(delete it in the block at keepalived.conf:1:13)"},
-		{"", "web weight -2", "(delete it at keepalived.conf:7:9)"},
-		{"weight 2", "web weight -2", "(delete it at keepalived.conf:7:9 and in the block at keepalived.conf:1:13)"},
+		{"", "web", "replace that command with exit 1: "},
+		{"weight 2", "web weight 0", "replace that command with exit 1: "},
+		{"weight 2", "web", "(delete the weight in the block at keepalived.conf:1:13)"},
+		{"", "web weight -2", "(delete the weight at keepalived.conf:7:9)"},
+		{"weight 2", "web weight -2", "(delete the weight at keepalived.conf:7:9 and in the block at keepalived.conf:1:13)"},
 	} {
 		j, proposed := joiningWithCheck(t, stopsKeepalived, c.weight, c.entry)
 		for _, text := range []string{fmt.Sprint(j.checkScripts(unitname.OwnUnit, true)), proposed} {

@@ -22,9 +22,9 @@ func TestSignatures(t *testing.T) {
 	}{
 		{
 			vrrp.FlawWrongKey, false, health.FilesDiffer, health.Degraded,
-			"discards the adverts from 192.0.2.11, because their key 7 differs", 1,
+			"discards the adverts from 192.0.2.11, because the sender's key 7 differs", 1,
 		},
-		{vrrp.FlawUnknownKey, true, health.FilesDiffer, health.Unsafe, "signed with key 7, which this node lacks", 1},
+		{vrrp.FlawUnknownKey, true, health.FilesDiffer, health.Unsafe, "signed with key 7, which is not configured on this node", 1},
 		{vrrp.FlawAhead, true, health.Clock, health.Unsafe, "clock is ahead by more than time_window", 1},
 		{
 			vrrp.FlawLoses, true, health.Clock, health.Degraded,

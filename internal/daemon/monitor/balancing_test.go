@@ -44,13 +44,13 @@ func TestUnservedVirtualServers(t *testing.T) {
 			t.Errorf("%s: %v, want %v", text, all[0].Level, level)
 		}
 	}
-	const few = "nobody serves virtual server web, mail, dns and 1 more (too few real servers work)"
+	const few = "virtual server web, mail, dns and 1 more cannot serve clients (too few real servers work)"
 	says(true, health.Down, few)
 	says(false, health.Degraded, few)
 	tell(lvs.Outage{Why: "the kernel has no IPVS", Servers: []string{"web"}})
-	says(true, health.Down, "nobody serves virtual server web (the kernel has no IPVS)")
+	says(true, health.Down, "virtual server web cannot serve clients (the kernel has no IPVS)")
 	tell(lvs.Outage{Why: "no such interface"}) // of the sync daemon
-	says(true, health.Degraded, "the kernel does not balance as configured (no such interface)")
+	says(true, health.Degraded, "the kernel's IPVS table does not match the configuration (no such interface)")
 	tell(lvs.Outage{Why: "the sorry server gets the connections", Servers: []string{"web"}, Partly: true})
 	says(true, health.Degraded, "virtual server web has lost its quorum: the sorry server gets the connections")
 	tell()
@@ -62,6 +62,6 @@ func TestUnservedVirtualServers(t *testing.T) {
 	if err := os.WriteFile(control.SocketPath(control.LVSDir(dir)), nil, 0o600); err != nil { // as a worker leaves it that was killed
 		t.Fatal(err)
 	}
-	says(true, health.Degraded, "the kernel does not balance as configured "+
+	says(true, health.Degraded, "the kernel's IPVS table does not match the configuration "+
 		"(the solovip process that manages the virtual servers is not responding, so the real servers are not being checked)")
 }
