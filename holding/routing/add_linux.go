@@ -11,7 +11,7 @@ func (k *Keeper) addAddress(a holding.Address) (undo func() error, err error) {
 	undo, err = k.kernel.addAddress(a)
 	if former := k.moved(a.String(), holding.Hop{Interface: a.Interface}, err); former != 0 {
 		if err := k.kernel.removeAddressFrom(former, a); err != nil {
-			k.Log.Error("removing a virtual route or rule failed", "what", a.String(), "err", err)
+			k.Log.Error("removing a static address failed", "what", a.String(), "err", err)
 		}
 	}
 	return undo, err

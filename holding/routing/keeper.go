@@ -300,14 +300,12 @@ func (k *Keeper) Sweep(claim string, e holding.Extras) {
 
 // remove removes items that no claim has any more, the last ones first.
 func (k *Keeper) remove(claim string, h *kept, e holding.Extras) {
-	off := func(text string, remove func() error) {
+	off := func(text string, remove func() error) (err error) {
 		if !k.host[text] && k.users[text] == 0 {
 			if undo := h.undo[text]; undo != nil {
 				remove = undo
 			}
-			if err := remove(); err != nil {
-				k.Log.Error("removing a virtual route or rule failed", "claim", claim, "what", text, "err", err)
-			}
+			err = remove()
 		}
 		delete(h.lost, text)
 		delete(h.undo, text)
@@ -315,16 +313,24 @@ func (k *Keeper) remove(claim string, h *kept, e holding.Extras) {
 		if k.users[text] == 0 {
 			delete(k.links, text)
 		}
+		return err
+	}
+	routeOrRuleOff := func(text string, remove func() error) {
+		if err := off(text, remove); err != nil {
+			k.Log.Error("removing a virtual route or rule failed", "claim", claim, "what", text, "err", err)
+		}
 	}
 	defer maps.DeleteFunc(k.host, func(text string, _ bool) bool { return k.users[text] == 0 })
 	for _, r := range slices.Backward(e.Rules) {
-		off(r.String(), func() error { return k.removeRule(r, e.Rules) })
+		routeOrRuleOff(r.String(), func() error { return k.removeRule(r, e.Rules) })
 	}
 	for _, r := range slices.Backward(e.Routes) {
-		off(r.String(), func() error { return k.kernel.removeRoute(r) })
+		routeOrRuleOff(r.String(), func() error { return k.kernel.removeRoute(r) })
 	}
 	for _, a := range slices.Backward(e.Addresses) {
-		off(a.String(), func() error { return k.kernel.removeAddress(a) })
+		if err := off(a.String(), func() error { return k.kernel.removeAddress(a) }); err != nil {
+			k.Log.Error("removing a static address failed", "claim", claim, "what", a.String(), "err", err)
+		}
 		delete(k.beside, a.Place())
 	}
 }
