@@ -202,6 +202,9 @@ func (k *Keeper) founding(now time.Time) string {
 		strings.Join(k.roll.Unfounded(now), ", "))
 }
 
+// newMemberWaits is continued by the text of [delayReason].
+const newMemberWaits = "this node is a new member, and is waiting "
+
 // membersBar says why the list of members keeps this node from holding anything; empty: it does not.
 func (k *Keeper) membersBar(now time.Time, held bool) arbiter.Reason {
 	if !k.Needed() {
@@ -229,7 +232,7 @@ func (k *Keeper) membersBar(now time.Time, held bool) arbiter.Reason {
 				"permissions granted before it joined have expired")
 		}
 		why := k.uncounted(now)
-		why.Text = "this node is a new member, and is waiting " + why.Text
+		why.Text = newMemberWaits + why.Text
 		return why
 	}
 	return arbiter.Reason{}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/core/membership"
 	"github.com/solovip/solovip/internal/testing/compute"
 )
 
@@ -62,7 +63,7 @@ func TestRollFollowsTheFile(t *testing.T) {
 		{"and this file follows", changed, cluster(quorum, "n1", "n2", "w1"), cluster(quorum, "n1", "n2", "n3", "w1"), "[]", "", ""},
 		{
 			"removed, with the old disk and file", cluster(quorum, "n2", "w1"), cluster(quorum, "n1", "n2", "w1"),
-			cluster(quorum, "n1", "n2", "w1"), "[]", "run `solovip member add n1 10.0.0.49`", "differs from the list",
+			cluster(quorum, "n1", "n2", "w1"), "[]", "Run `solovip member add n1 10.0.0.49`", "differs from the list",
 		},
 		{
 			"another mode", agreed, cluster(quorum, "n1", "n2", "w1"), cluster(arbiter.ModeLease, "n1", "n2", "w1"), "[]",
@@ -295,5 +296,20 @@ func TestImpossibleEditIsTold(t *testing.T) {
 	r.Edited(edited)
 	if _, changes := r.agreement.PlanNext(tableNow); changes || !strings.Contains(r.Trouble(), "is not applied (add node n4") {
 		t.Errorf("changes: %v, trouble: %q", changes, r.Trouble())
+	}
+}
+
+// The mesh cuts a reason at 512 bytes, and the remedy is at the end. This is the reason that grows most with names and addresses.
+func TestLongestReasonFitsIntoTheMesh(t *testing.T) {
+	const maxWhy = 512
+	list := arbiter.Members{Epoch: 100}
+	for _, c := range "abc" {
+		address := netip.MustParseAddr("2001:1db8:1234:5678:9abc:def0:1234:567" + string(c))
+		list.List = append(list.List, arbiter.Member{Name: strings.Repeat(string(c), 20), Address: address})
+	}
+	list.Former = []string{list.List[0].Name, list.List[1].Name}
+	why := newMemberWaits + delayReason(membership.Delay{Code: membership.AwaitsFormerNode, List: list}).Text
+	if len(why) > maxWhy {
+		t.Errorf("%d bytes: %s", len(why), why)
 	}
 }

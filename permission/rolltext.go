@@ -136,7 +136,7 @@ func rejectionText(r membership.Rejection) string {
 	return ""
 }
 
-// delayReason says why a change of the members is delayed. The text continues a sentence that ends with "waits".
+// delayReason says why a change of the members is delayed. The text continues a sentence that ends with "is waiting".
 func delayReason(d membership.Delay) arbiter.Reason {
 	switch d.Code {
 	case membership.NoDelay:
@@ -146,8 +146,7 @@ func delayReason(d membership.Delay) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonOther, "until the permissions granted under the previous list of members have expired")
 	case membership.AwaitsFormerNode:
 		text := fmt.Sprintf("until a node from the previous list of members uses the current list (%v). Start one of these nodes "+
-			"(%s) with the address that the list gives for it. If that is not possible, stop solovip on all other members and run "+
-			"`solovip member reset` here",
+			"(%s) at its listed address. If you cannot, stop solovip on all other members and run `solovip member reset` here",
 			d.List, strings.Join(d.List.Former, ", "))
 		return arbiter.Because(arbiter.ReasonManual, text)
 	}
