@@ -293,7 +293,7 @@ func TestNoUpgradeWhileAnAddressIsLeftOut(t *testing.T) {
 		m.tick()
 	}
 	m.node.inOrder()[0].sharing.without = []string{"10.0.0.101"}
-	if _, err := m.node.Keep(m.now); err == nil || !strings.Contains(err.Error(), "held without 10.0.0.101") {
+	if _, err := m.node.Keep(m.now); err == nil || !strings.Contains(err.Error(), "holds VI_0000, but without 10.0.0.101") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -170,9 +170,9 @@ func TestWeightsInWords(t *testing.T) {
 		{Track{Tracker: Tracker{Script, "check"}, Weight: -20, Reverse: false}, 0, "script check is down (-20)"},
 		{Track{Tracker: Tracker{Script, "check"}, Weight: -20, Reverse: false}, 1, ""},
 		{Track{Tracker: Tracker{Script, "check"}, Weight: 20, Reverse: false}, 1, "script check is up (+20)"},
-		{Track{Tracker: Tracker{Script, "check"}, Weight: 20, Reverse: false}, 0, "script check is down (its +20 is not added)"},
+		{Track{Tracker: Tracker{Script, "check"}, Weight: 20, Reverse: false}, 0, "script check is down (its weight of +20 is not added)"},
 		{Track{Tracker: Tracker{Process, "nginx"}, Weight: 20, Reverse: true}, 1, "process nginx is up (-20)"},
-		{Track{Tracker: Tracker{File, "load"}, Weight: -1, Reverse: false}, 7, "file load says 7 (-7)"},
+		{Track{Tracker: Tracker{File, "load"}, Weight: -1, Reverse: false}, 7, "file load contains the value 7 (-7)"},
 		{Track{Tracker: Tracker{Script, "check"}, Weight: 0, Reverse: false}, 0, ""}, // that is a fault
 	} {
 		lines := wording.Weights(tracking.Values{c.track.id(): c.value}, InstanceConfig{Tracks: []Track{c.track}}.trackers())

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,7 +25,8 @@ func TestSlowHandoverIsExplained(t *testing.T) {
 // A node that is cut off has to assume that the holder still runs. It must not advise switching off the node that serves the clients.
 func TestCutOffNodeSuspectsTheHolder(t *testing.T) {
 	c := scene(t, "node mode=lease peers=n2\nwitness down\npeer n2 silent\nstation 02:00:00:00:00:99\nstart\nrun 10s").Claims[0]
-	if !strings.Contains(c.Needs, "restore the connection to n2") || strings.Contains(c.Needs, "switch it off") {
+	switchOff := regexp.MustCompile(`\b(switch|power)(ed)? (\w+ )?off\b|solovip take`)
+	if !strings.Contains(c.Needs, "restore the connection to n2") || switchOff.MatchString(c.Needs) {
 		t.Error(c.Needs)
 	}
 }
@@ -32,10 +34,11 @@ func TestCutOffNodeSuspectsTheHolder(t *testing.T) {
 // The status asks for an operator's help only if the fencing does not end by itself.
 func TestFencedSaysWhatEndsIt(t *testing.T) {
 	const cutOff = "\nwitness down\npeer n2 silent\nrun 10s"
+	const back = "\npeer n2 state=MASTER holds token=2\nwitness up\nrun 5s"
 	for story, want := range map[string]string{
 		"\nfence VI_1\nrun 1s": "until an operator clears it",
 		cutOff:                 "while it cannot get permission",
-		cutOff + "\nlease n2 on\nlease n2 take VI_1\nrun 4s\npeer n2 state=MASTER holds token=2\nwitness up\nrun 5s": "to end by itself",
+		cutOff + "\nlease n2 on\nlease n2 take VI_1\nrun 4s" + back: "waiting for the fencing to clear automatically",
 	} {
 		problems := scene(t, "node mode=lease peers=n2\n"+holderScene+story).Problems
 		if !slices.ContainsFunc(problems, func(p health.Problem) bool { return p.Kind == health.Fenced && strings.Contains(p.Text, want) }) {

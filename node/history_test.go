@@ -109,7 +109,7 @@ func TestHistoryWithoutAHolder(t *testing.T) {
 			why = e.Why
 		}
 	}
-	if !strings.HasPrefix(why, "no holder has been seen since the start; ") {
+	if !strings.HasPrefix(why, "no holder has been seen since solovip started; ") {
 		t.Errorf("nobody holds it: %q", why)
 	}
 }

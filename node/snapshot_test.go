@@ -98,7 +98,7 @@ func TestWhatIf(t *testing.T) {
 		{
 			"lease, backup, fenced", "node mode=lease peers=n2\n" + leasedScene + "\nfence VI_1\nrun 1s",
 			"n2 keeps the VIP by the votes of all other nodes, for as long as they all answer, but nobody could take over from it",
-			"this node takes no VIP: this node was fenced when an operator gave the command. It waits for an operator to run " +
+			"this node takes no VIP: this node was fenced when an operator gave the command. It is waiting for an operator to run " +
 				"`solovip fence clear`",
 		},
 		{
@@ -143,49 +143,51 @@ func TestWhatIf(t *testing.T) {
 		},
 		{
 			"lease, removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",
-			"this node is not a member, and cannot tell: ask a member",
-			"this node takes no VIP: this node is not a member of the cluster (epoch 2: node n2 10.0.0.12); run `solovip member add n1 10.0.0.11` on a node that is, " +
-				"or stop solovip here; if all of them are off permanently, run `solovip member reset` here",
+			"this node is not a member of the cluster, so it cannot predict the outcome: run this command on a member",
+			"this node takes no VIP: this node is not a member of the cluster (epoch 2: node n2 10.0.0.12). " +
+				"Run `solovip member add n1 10.0.0.11` on one of the cluster's nodes, " +
+				"or stop solovip here. If all those nodes are permanently off, run `solovip member reset` here",
 		},
 		{
 			"veto, holder", "node mode=veto peers=n2\n" + holderScene,
 			"no witness is configured: nothing would change",
-			"this node keeps the VIP; on_isolation of the peer decides whether there are two holders",
+			"this node keeps the VIP; the peer's on_isolation setting decides whether the peer takes the VIP too",
 		},
 		{
 			"veto, backup, hold", "node mode=veto peers=n2\nstart",
 			"no witness is configured: nothing would change",
-			"this node takes no VIP: no path reaches n2, and on_isolation is hold",
+			"this node takes no VIP: this node cannot reach n2, and does not take over because on_isolation is set to hold",
 		},
 		{
 			"veto, backup, claim", "node mode=veto peers=n2 isolation=claim\nstart",
 			"no witness is configured: nothing would change",
-			"this node takes the VIP after 2.4 s to 3.4 s, even if the peer is alive and holds it, which would cause split brain",
+			"this node takes the VIP after 2.4 s to 3.4 s, even if the peer is alive and holds the VIP, which would cause split brain",
 		},
 		{
 			"veto, backup, fence", "node mode=veto peers=n2 isolation=fence\n" + backupScene,
 			"no witness is configured: nothing would change",
-			"this node has a fence agent switch the holder off, and takes the VIP when that is verified (on_isolation fence)",
+			"this node uses a fence agent to power off the holder, and takes the VIP once the power-off is verified (on_isolation fence)",
 		},
 		{
 			"veto, backup, the reference answers", "node mode=veto peers=n2 isolation=claim reference\n" + backupScene,
 			"no witness is configured: nothing would change",
-			"this node takes the VIP after 2.4 s to 3.4 s, even if the peer is alive and holds it, which would cause split brain",
+			"this node takes the VIP after 2.4 s to 3.4 s, even if the peer is alive and holds the VIP, which would cause split brain",
 		},
 		{
 			"veto, backup, the reference has died", "node mode=veto peers=n2 isolation=claim reference\n" + backupScene + "\nfail reference gone\nrun 6s",
 			"no witness is configured: nothing would change",
-			"this node takes no VIP: no path reaches n2, and the reference address does not answer either: this node itself is cut off",
+			"this node takes no VIP: this node cannot reach n2 or the reference address in the fencing block, " +
+				"so this node itself is cut off",
 		},
 		{
 			"vrrp, holder", "node\nstart\nrun 5s",
 			"no witness is configured: nothing would change",
-			"this node keeps the VIP; a peer that is only cut off takes it too, which causes split brain",
+			"this node keeps the VIP; if the peer is only cut off and still running, it takes the VIP too, which causes split brain",
 		},
 		{
 			"vrrp, backup", "node\nstart",
 			"no witness is configured: nothing would change",
-			"this node takes the VIP after 2.4 s to 3.4 s, even if the peer is alive and holds it, which would cause split brain",
+			"this node takes the VIP after 2.4 s to 3.4 s, even if the peer is alive and holds the VIP, which would cause split brain",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -226,11 +228,12 @@ func TestWhy(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{
 			"this node was removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",
-			"VI_1: no node is known to hold the VIP, but the other members do not talk to this node, so it cannot tell",
+			"VI_1: no node is known to hold the VIP, but the other members do not communicate with this node, " +
+				"so it cannot tell whether one of them does",
 		},
 		{
 			"the other balancer has not joined, and holds", "node mode=lease peers=n2\nadvert n2 50\nstation n2\nstart\nrun 10s",
-			"VI_1: n2 has the VIPs, but takes no part in this cluster, so two nodes can hold them at once",
+			"VI_1: n2 has the VIPs, but takes no part in this cluster, so two nodes could hold those VIPs at once",
 		},
 		{
 			"a node has another mesh key", "node mode=lease peers=n2,n3\nstart\npeer n3\nrun 5s\npeer n3\npeer n2 other\nrun 1s",
@@ -246,19 +249,22 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"this member's file has lost its cluster block", "node mode=vrrp agreed=lease peers=n2\nstart\nadvert n2 200\nrun 3s",
-			"the members have agreed on mode lease (epoch 1), but this node's file sets vrrp: put the cluster and witness blocks back and restart solovip, or stop all other members and then run `solovip member reset` here",
+			"the members have agreed on mode lease (member list version 1), but this node's configuration sets vrrp: " +
+				"put the cluster and witness blocks back and restart solovip, " +
+				"or stop all other members and then run `solovip member reset` here",
 		},
 		{
 			"the files of all balancers set another mode", "node mode=quorum agreed=lease peers=n2\nstart\npeer n2 mode=quorum barred=mode\nrun 3s",
-			"VI_1: no node is known to hold the VIP, because n1's configuration sets mode quorum, but the members have agreed on lease",
+			"VI_1: no node is known to hold the VIP, because n1's configuration sets mode quorum, " +
+				"but the members have agreed on mode lease",
 		},
 		{
 			"that of this one does", "node mode=quorum agreed=lease peers=n2\nstart\npeer n2 mode=lease holds token=1\nrun 3s",
-			"n1's configuration sets mode quorum, but the members have agreed on lease, so nobody would take over from n2",
+			"n1's configuration sets mode quorum, but the members have agreed on mode lease, so nobody would take over from n2",
 		},
 		{
 			"that of the witness does", "node mode=quorum peers=n2 witnesses=w1\npeer w1 mode=lease\n" + holderScene,
-			"w1's configuration sets mode lease, but the members have agreed on quorum",
+			"w1's configuration sets mode lease, but the members have agreed on mode quorum",
 		},
 		{
 			"so has that of the last balancer", "node mode=vrrp agreed=lease peers=n2\nstart\nrun 5s",
@@ -266,7 +272,7 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"a witness that is listed as a node", "node mode=lease peers=n2,n3\n" + holderScene + "\npeer n3 witness\nrun 1s",
-			"n3 runs as a witness, but the list of members has it as a node that can hold VIPs",
+			"n3 runs as a witness, but the member list shows it as a node that can hold VIPs",
 		},
 		{
 			"the other one uses the next witness already", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 sees=77\nrun 1s",
@@ -311,19 +317,20 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"a standby's file lacks an address", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 layout=another\nrun 1s",
-			"n1's configuration and that of n2 have different addresses or guarded services, so not all would be served after a failover",
+			"n1's configuration and that of n2 have different addresses or guarded services, " +
+				"so some of them would not be served after a failover",
 		},
 		{
 			"this standby's file lacks an address", "node mode=lease peers=n2\n" + leasedScene + "\npeer n2 has=10.0.0.103\nrun 1s",
-			"VI_1: n1's configuration lacks 10.0.0.103, which n2 has, and has 10.0.0.100 instead, which nobody serves",
+			"VI_1: n1's configuration has 10.0.0.100 where that of n2 has 10.0.0.103, so no node is serving 10.0.0.100",
 		},
 		{
 			"the holder's file lacks the guard", "node mode=lease peers=n2 guarded\n" + leasedScene + "\npeer n2 state=MASTER layout=another has=10.0.0.100\nrun 1s",
-			"VI_1: n2's configuration lacks nginx, which n1 has, so that is not being served",
+			"VI_1: n2's configuration is missing nginx, which is configured on n1, so no node is serving nginx",
 		},
 		{
 			"only this standby's file has an address", "node mode=lease peers=n2\n" + leasedScene + "\npeer n2 layout=another has=-\nrun 1s",
-			"VI_1: n2's configuration lacks 10.0.0.100, which n1 has, so that is not being served",
+			"VI_1: n2's configuration is missing 10.0.0.100, which is configured on n1, so no node is serving 10.0.0.100",
 		},
 		{
 			"another host uses the address", "node mode=lease peers=n2\n" + holderScene + "\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
@@ -349,7 +356,7 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the other one has another advert_int", "node mode=lease peers=n2 v2\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=1 priority=100\nstart\nrun 3s\nadvert n2 100 2s\nrun 1s",
-			"VI_1 on n1: adverts of 10.0.0.12 are discarded here (advertisement interval 2s, ours is 1s)",
+			"VI_1: n1 discards the adverts from 10.0.0.12 (the advert has an advertisement interval of 2.0 s, but n1 uses 1.0 s)",
 		},
 		{
 			"the holder has let go, and its last advert was lost", "node mode=quorum peers=n2 witnesses=w1\npeer w1\n" + backupScene + "\nadvert n2 off\npeer w1 promises=no\npeer n2 state=BACKUP holds=no promises=no\nrun 500ms",
@@ -387,7 +394,7 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the files have other timings", "node mode=lease peers=n2\n" + holderScene + "\npeer n2 wait=6s\nrun 1s",
-			"n1's timing (advert_int, timing) differs from that of n2, so after a failure others wait 3.0 s for it, and 6.0 s for n2",
+			"n1's timing (advert_int, timing) differs from that of n2, so a takeover waits 3.0 s if n1 fails, but 6.0 s if n2 fails",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -406,7 +413,7 @@ func TestRemovedNodeBlamesNobody(t *testing.T) {
 		t.Errorf("the problems are %+v", got.Problems)
 	}
 	for _, loss := range got.Claims[0].IfLost {
-		if loss.Member == "n2" && !strings.Contains(loss.Follows, "cannot tell") {
+		if loss.Member == "n2" && !strings.Contains(loss.Follows, "cannot predict the outcome") {
 			t.Errorf("if n2 is lost: %s", loss.Follows)
 		}
 	}
@@ -429,7 +436,8 @@ func TestOthersAreTold(t *testing.T) {
 			"this node receives no VRRP adverts from n2 (VI_1 on eth0)",
 		},
 		{"the files differ", holderScene + "\npeer n2 layout=another\nrun 1s", "this node's configuration and that of n2 have " +
-			"different addresses or guarded services, so not all would be served after a failover"},
+			"different addresses or guarded services, " +
+			"so some of them would not be served after a failover"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var s scriptRun
@@ -466,7 +474,7 @@ func TestRemedies(t *testing.T) {
 		},
 		{
 			"the direct way from n2 is lost", "node mode=lease peers=n2\nstart\npeer n2 via=w1\nrun 15s",
-			"nft list ruleset, on both: something drops TCP or UDP at mesh_port (7946) between n2 and n1",
+			"nft list ruleset, on both hosts: something drops TCP or UDP at mesh_port (7946) between n2 and n1",
 		},
 		{
 			"a line is missing in the cluster block of the others", "node mode=quorum peers=n2,n3\nstart\npeer n2\npeer n3\nrun 5s\npeer n2 mode=veto strayed promises=nothing\npeer n3 mode=veto strayed promises=nothing\nrun 10s",
@@ -474,7 +482,8 @@ func TestRemedies(t *testing.T) {
 		},
 		{
 			"a line is missing in the cluster block here", "node mode=veto peers=n2 agreed=quorum\nstart\npeer n2 mode=quorum\nrun 5s",
-			"let the cluster block name all members (epoch 1: node n1 10.0.0.11, node n2 10.0.0.12), and write `mode quorum` into it; then: systemctl restart solovip",
+			"list all members (epoch 1: node n1 10.0.0.11, node n2 10.0.0.12) in the cluster block, " +
+				"and add `mode quorum` to that block; then: systemctl restart solovip",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -552,7 +561,8 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 		{
 			"keepalived was started instead of solovip on the other balancer",
 			"node mode=lease peers=n2\n" + holderScene + "\npeer n2 leaving\nrun 1s\nadvert n2 200\nstation 02:00:00:00:00:66\nseen VI_1\nrun 3s",
-			"VI_1: n2 sends adverts without taking part in this cluster, and uses n1's VIP 10.0.0.100 too, so clients may reach " +
+			"VI_1: n2 is sending adverts but takes no part in this cluster. " +
+				"It is using the VIP 10.0.0.100, which n1 holds, so clients may reach " +
 				"either host",
 		},
 	} {
@@ -584,7 +594,8 @@ func TestManyVacantClaimsAreOneLine(t *testing.T) {
 
 // TestGivenAwayByAnOperator: whoever gave the claim away wonders later why the preferred node does not take it back.
 func TestGivenAwayByAnOperator(t *testing.T) {
-	const want = "an operator has moved the VIP, so n2 keeps it, although the priority is higher here: `solovip handover VI_1` on n2 gives it back"
+	const want = "n2 keeps the VIP because an operator has moved it, although this node has the higher priority. " +
+		"To move it back, run `solovip handover VI_1` on n2"
 	const away = "\npeer n2 priority=100\nhandover VI_1 n2\nrun 50ms\nlease n2 on\nlease n2 take VI_1\npeer n2 state=MASTER holds token=2 priority=100\nadvert n2 100\nrun 10s"
 	if got := sceneClaim(t, "node mode=lease peers=n2\n"+holderScene+away); got.Why != want {
 		t.Errorf("%q, want %q", got.Why, want)
@@ -593,7 +604,7 @@ func TestGivenAwayByAnOperator(t *testing.T) {
 
 // TestNeedsNamesWhoHasNotJoined: a balancer that has never joined answers for the address, so waiting does not help.
 func TestNeedsNamesWhoHasNotJoined(t *testing.T) {
-	const want = "n2 answers ARP for 10.0.0.100; that is n2, which takes no part in this cluster"
+	const want = "n2 answers ARP for 10.0.0.100. That host is n2, which takes no part in this cluster"
 	if got := sceneClaim(t, "node mode=lease peers=n2\nstation n2\nstart\nrun 10s"); !strings.HasPrefix(got.Needs, want) {
 		t.Errorf("needs %q, want %q...", got.Needs, want)
 	}
@@ -744,7 +755,7 @@ func TestGuardsSayWhyTheyWait(t *testing.T) {
 		peer n2 silent
 		run `
 	for after, want := range map[string]string{
-		"4s": "stopped: they may still be running on the previous holder; they start here in 500 ms at the latest",
+		"4s": "stopped: the services may still be running on the previous holder, and will start on this node in 500 ms at the latest",
 		"9s": "running",
 	} {
 		if s := scene(t, dead+after).Claims[0]; s.Phase != status.Held || s.Guards != want {
@@ -786,7 +797,8 @@ func TestServiceThatFailsSaysWhy(t *testing.T) {
 // would take over with nobody to look after its service.
 func TestMissingGuardIsNamed(t *testing.T) {
 	got := scene(t, "node mode=lease peers=n2\n"+holderScene+"\npeer n2 always\nrun 1s")
-	if len(got.Problems) != 1 || got.Problems[0].Kind != health.FilesDiffer || !strings.Contains(got.Problems[0].Text, "lacks the guard that n2 has") {
+	const want = "is missing a guard that is configured on n2"
+	if len(got.Problems) != 1 || got.Problems[0].Kind != health.FilesDiffer || !strings.Contains(got.Problems[0].Text, want) {
 		t.Errorf("%+v", got.Problems)
 	}
 	if got := scene(t, "node mode=lease peers=n2 always\n"+spareScene+"\npeer n2 always\nrun 1s"); got.Verdict != health.OK {

@@ -252,7 +252,9 @@ func TestTheWaitAfterALastingVote(t *testing.T) {
 func TestTheWaitNamesTheMachineThatIsOwed(t *testing.T) {
 	former := permission.Debt{Member: arbiter.Member{Name: "n2", Address: netip.MustParseAddr("10.9.9.9")}}
 	for debt, named := range map[permission.Debt]string{
-		former: "and the former n2 (10.9.9.9) may", debtTo("n2", 0): "and n2 may", debtTo("n3", 0): "and n3 may",
+		former:          "until the former n2 (10.9.9.9) is reachable",
+		debtTo("n2", 0): "until n2 is reachable",
+		debtTo("n3", 0): "until n3 is reachable",
 	} {
 		r := owing("", debt).start(t)
 		if why := r.Bar(r.now, false).Text; !strings.Contains(why, named) {

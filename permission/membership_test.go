@@ -97,11 +97,11 @@ func TestWhatAFirstStartWaitsFor(t *testing.T) {
 		return why.Text
 	}
 	checkText(t, question, stories[string]{
-		{"every member", quorumPair.fresh(), do(starts, stranger, newPeer), "missing: w1;"},
+		{"every member", quorumPair.fresh(), do(starts, stranger, newPeer), "missing: w1."},
 		{"all are heard", quorumPair.fresh(), do(starts, newPeer, newWitness), ""},
 		{"one that has heard all", quorumPair.fresh(), do(starts, hears("n2")), ""},
-		{"one is heard no more", quorumPair.fresh(), do(starts, newPeer, dies("n2"), pass(2*second), newWitness), "missing: n2;"},
-		{"one has a newer list", quorumPair.fresh(), do(starts, hears("n2"), says("n2", newerList), newWitness), "missing: n2;"},
+		{"one is heard no more", quorumPair.fresh(), do(starts, newPeer, dies("n2"), pass(2*second), newWitness), "missing: n2."},
+		{"one has a newer list", quorumPair.fresh(), do(starts, hears("n2"), says("n2", newerList), newWitness), "missing: n2."},
 		{"its disk", quorumPair.fresh(), do(diskStalls, joins), "written to disk"},
 		{"a single node", quorumPair.of("n1").fresh(), starts, "lists no other member"},
 		{"the witness", leasePair.fresh(), do(etcdAway, starts), "never answered"},

@@ -35,8 +35,8 @@ func TestAdd(t *testing.T) {
 			"hold_ms (86400001) and late_ms (0) must be between 0 and one day", false,
 		},
 		{"late for ever", "nodes/lb01", `{"node":"lb01","hold_ms":1,"late_ms":86400001}`, "must be between 0 and one day", false},
-		{"serves less than nothing", "nodes/lb01", `{"node":"lb01","hold_ms":-1}`, "hold_ms -1 and late_ms 0", false},
-		{"late before time", "nodes/lb01", `{"node":"lb01","hold_ms":600,"late_ms":-100}`, "hold_ms 600 and late_ms -100", false},
+		{"serves less than nothing", "nodes/lb01", `{"node":"lb01","hold_ms":-1}`, "hold_ms (-1) and late_ms (0)", false},
+		{"late before time", "nodes/lb01", `{"node":"lb01","hold_ms":600,"late_ms":-100}`, "hold_ms (600) and late_ms (-100)", false},
 		// A little more than 2^64 ns: as a duration it would overflow to half a millisecond.
 		{
 			"serves longer than a duration can say", "nodes/lb01", `{"node":"lb01","hold_ms":18446744073710}`,

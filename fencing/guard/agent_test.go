@@ -87,7 +87,8 @@ func TestAgentStopsOnlyIfBothSaySo(t *testing.T) {
 func TestAgentCleansUpAfterAFailedStart(t *testing.T) {
 	cfg, dir := scripted(t, false, `start) echo "ocf-exit-reason:no device in $OCF_RESKEY_CRM_meta_timeout ms" >&2; exit 5;; monitor) exit 7;;`)
 	err := newGuard(t, cfg).Start(t.Context(), nil)
-	if err == nil || !strings.Contains(err.Error(), "exit status 5 (something is not installed)), after it said \u201cocf-exit-reason:no device in 1") {
+	const want = "exit status 5 (a required component is not installed)), after printing \u201cocf-exit-reason:no device in 1"
+	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("start: %v", err)
 	}
 	if calls, _ := os.ReadFile(filepath.Join(dir, "calls")); !strings.HasPrefix(string(calls), "monitor\nstart\nstop\n") {

@@ -157,7 +157,7 @@ func TestRoleIsStoppedAfterAnInterruptedPromotion(t *testing.T) {
 func TestRoleSaysWhyItWasNotPromoted(t *testing.T) {
 	for promote, why := range map[string]string{
 		"echo solovip-error: full; echo x; exit 3": "its promote command has failed (exit status 3: full)",
-		"echo no space left >&2; exit 3":           "its promote command has failed (exit status 3, after it said \u201cno space left",
+		"echo no space left >&2; exit 3":           "its promote command has failed (exit status 3, after printing \u201cno space left",
 		"true":                                     "the role has not changed, and start_timeout (2.0 s) has expired",
 	} {
 		r := newReplica(t, promote, demotes, "")

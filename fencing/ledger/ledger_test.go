@@ -286,7 +286,8 @@ func TestWaitingIsBounded(t *testing.T) {
 			t.Fatal("written into a file as if it were a folder")
 		}
 	}
-	if want := fmt.Sprintf("records waiting in memory: %d, dropped and only in the log: 10", linelog.MaxWaiting); !strings.Contains(err.Error(), want) {
+	want := fmt.Sprintf("records waiting in memory: %d; records dropped, which are now only in the log: 10", linelog.MaxWaiting)
+	if !strings.Contains(err.Error(), want) {
 		t.Errorf("%v\nwant: %s", err, want)
 	}
 }

@@ -159,7 +159,8 @@ func TestSimPostponedFailbackEndsWithTheHoldersCheck(t *testing.T) {
 		s.once(20 * time.Second)
 		n1.Standby(false)
 		s.steady(20*time.Second, "n2")
-		const want = "the failback is postponed: n1 would lose the VIP if n2 failed, while n2 can keep it alone"
+		const want = "the failback is postponed: after a move, n1 would lose the VIP if n2 failed, " +
+			"whereas n2 can keep the VIP on its own"
 		if is, _ := n1.Status(); is.Claims[0].Needs != want || is.Claims[0].Why != want {
 			t.Errorf("n1 says %q and %q, want %q", is.Claims[0].Why, is.Claims[0].Needs, want)
 		}

@@ -36,7 +36,7 @@ func TestSimHolderWithADeadPortHandsOver(t *testing.T) {
 		s.steady(time.Minute, "n2")
 		for _, h := range s.Hosts[:2] {
 			is, _ := h.Status()
-			const want = "NOT ready: on n1 10.0.0.1 does not answer on interface eth0, although it answers n2"
+			const want = "NOT ready: on n1 10.0.0.1 does not answer on interface eth0, although it answers the peer n2"
 			if is.Verdict == health.OK || !strings.Contains(is.Failover.String(), want) {
 				s.t.Errorf("%s says %v: %v", h.Name, is.Verdict, is.Failover)
 			}

@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -115,7 +116,8 @@ func TestSimOneReturnIsEnough(t *testing.T) {
 func TestSimPartingVoteExpires(t *testing.T) {
 	eachThird(t, func(s stage) {
 		s.stopBoth()
-		if is, _ := s.Hosts[0].Status(); !strings.Contains(fmt.Sprint(is.Problems), "releases its VIPs in 4 min") {
+		warning := regexp.MustCompile(`expires in 4 min[ \ds]*, and n1 then releases its VIPs`)
+		if is, _ := s.Hosts[0].Status(); !warning.MatchString(fmt.Sprint(is.Problems)) {
 			s.t.Errorf("the status does not warn: %v", is.Problems)
 		}
 		s.await(permission.PartingFor)

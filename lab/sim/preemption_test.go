@@ -112,8 +112,8 @@ func TestSimTheStatusSaysWhetherACheckWouldMoveTheVIP(t *testing.T) {
 		{0, true, ""},
 		{-11, false, ""},
 		{11, false, ""},
-		{-10, false, "stronger by 1 "},
-		{2, false, "stronger by 9 "},
+		{-10, false, "weight by 1 or more"},
+		{2, false, "weight by 9 or more"},
 		{-60, true, "remove the weight"},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {

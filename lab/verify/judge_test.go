@@ -85,16 +85,17 @@ func TestJudge(t *testing.T) {
 		{"should have moved once", powerOff(), Expect{Moves: 1}, ""},
 		{"both answer for one millisecond", with(func(h *History) {
 			h.Spans = append(h.Spans, Span{ARP, "n1", 4000 * ms, 4000 * ms})
-		}), Expect{}, "two holders for 1 ms"},
+		}), Expect{}, "two nodes held the VIP for 1 ms"},
 		{"both kernels have the address, only one answers", with(func(h *History) {
 			h.Spans = append(h.Spans, Span{Address, "n1", 4000 * ms, 4100 * ms})
-		}), Expect{}, "two holders for 101 ms, at most 0 ms expected: the kernels of two nodes had the address, of which one answered"},
+		}), Expect{}, "two nodes held the VIP for 101 ms, but at most 0 ms was expected: " +
+			"both kernels had the address, but only one node answered"},
 		{"the same behind a gate", with(func(h *History) {
 			h.Spans = append(h.Spans, Span{Address, "n1", 4000 * ms, 4100 * ms})
 		}), Expect{SilentAddress: 200 * ms}, ""},
 		{"the same for too long", with(func(h *History) {
 			h.Spans = append(h.Spans, Span{Address, "n1", 4000 * ms, 4300 * ms})
-		}), Expect{SilentAddress: 200 * ms}, "two holders for 301 ms"},
+		}), Expect{SilentAddress: 200 * ms}, "two nodes held the VIP for 301 ms"},
 		{"a second one for a moment is no change of holder", with(func(h *History) {
 			h.Spans = append(h.Spans, Span{ARP, "n1", 4000 * ms, 4100 * ms})
 		}), Expect{Moves: 1, TwoAtMost: 200 * ms}, ""},
@@ -107,7 +108,7 @@ func TestJudge(t *testing.T) {
 		}), strict, ""},
 		{"two services", with(func(h *History) {
 			h.Spans = append(h.Spans, Span{Service, "n1", 1000 * ms, 3881 * ms})
-		}), Expect{}, "two guarded services ran for 2 ms"},
+		}), Expect{}, "the guarded service ran on two nodes at once for 2 ms"},
 		{"two before the run was ready count as well", with(func(h *History) {
 			h.Spans = append(h.Spans, Span{ARP, "n2", 100 * ms, 120 * ms})
 		}), Expect{}, "two nodes held the VIP for 21 ms"},
@@ -205,9 +206,9 @@ func TestJudgeOfTheLedger(t *testing.T) {
 	}{
 		{fenced, "", nil},
 		{fenced, "n1:permission,n2:lost", nil},
-		{fenced, "none", []string{"the ledgers of fencings hold n1:permission,n2:lost, none expected"}},
+		{fenced, "none", []string{"the nodes' fencing histories (NODE:CAUSE) contain n1:permission,n2:lost, but the scenario expects none"}},
 		{powerOff(), "none", nil},
-		{powerOff(), "n1:lost", []string{"the ledgers of fencings hold none, n1:lost expected"}},
+		{powerOff(), "n1:lost", []string{"the nodes' fencing histories (NODE:CAUSE) contain none, but the scenario expects n1:lost"}},
 	}
 	for _, tt := range tests {
 		if diff := cmp.Diff(tt.want, Judge(tt.history, Expect{Ledger: tt.expect}).Failures); diff != "" {

@@ -138,7 +138,8 @@ func TestNewerRecordIsRefused(t *testing.T) {
 	s.put(key, newer)
 	c := s.node("lb01", 0)
 	out := do(t, c, renew("lb01", do(t, c, witness.Swap{}).Nodes["lb01"].Version, 1))
-	if err := c.Newer(); out.Done || s.get(key) != newer || err == nil || !strings.Contains(err.Error(), "nodes/lb01: it has format 99") {
+	const refusal = "nodes/lb01: the data has format 99"
+	if err := c.Newer(); out.Done || s.get(key) != newer || err == nil || !strings.Contains(err.Error(), refusal) {
 		t.Errorf("done %t, the record is %s, the error %v", out.Done, s.get(key), err)
 	}
 }

@@ -134,7 +134,7 @@ func TestWrongCertificateReplaced(t *testing.T) {
 	cfg := etcd.Config{Endpoints: []string{u}, CAFile: ca.File, Cluster: "edge"}
 	cfg.CertFile, cfg.KeyFile = issue(t, ca, "lb04", "127.0.0.1", time.Hour)
 	c := client(t, cfg)
-	if _, err := c.Do(t.Context(), witness.Swap{}); err == nil || !strings.Contains(err.Error(), "and is CN=lb04") {
+	if _, err := c.Do(t.Context(), witness.Swap{}); err == nil || !strings.Contains(err.Error(), "(found: CN=lb04)") {
 		t.Fatalf("another host's certificate: %v", err)
 	}
 	cert, key := issue(t, ca, "lb01", "127.0.0.1", time.Hour)
@@ -164,7 +164,7 @@ func TestForeignCertificate(t *testing.T) {
 		{"root", "edge", "", "(found: CN=root)"},
 		{"lb01", "edge", "1f", "give the witness the same mesh key and the cluster block of edge, with lb01 in it"},
 		{"lb01", "core", "", "give the witness the same mesh key and the cluster block of core"},
-		{"lb01.core", "edge", "", "and is CN=lb01.core"},
+		{"lb01.core", "edge", "", "(found: CN=lb01.core)"},
 	} {
 		c := as(test.name, test.cluster, test.id)
 		for what, s := range map[string]witness.Swap{"read": {}, "write": renew("lb01", 0, 9)} {

@@ -218,7 +218,7 @@ func TestRefusesDirectory(t *testing.T) {
 		{"something else in it", func(t *testing.T, cfg Config) {
 			t.Helper()
 			write(t, filepath.Join(cfg.DataDir, "passwd"), "root")
-		}, "is not empty (passwd)"},
+		}, "is not empty (it contains passwd)"},
 		{"data of another etcd", func(t *testing.T, cfg Config) {
 			t.Helper()
 			write(t, filepath.Join(cfg.DataDir, etcdDir, "snap", "db"), "")
@@ -426,8 +426,8 @@ func TestNewRefuses(t *testing.T) {
 		{"no directory", func(c *Config) { c.DataDir = "" }, "data directory"},
 		{"long path", func(c *Config) { c.DataDir = "/" + strings.Repeat("d", 100) }, "longer than 90 bytes"},
 		{"nothing to listen on", func(c *Config) { c.ListenClient = nil }, "no URL"},
-		{"a host name", func(c *Config) { c.ListenClient = []string{"http://w1:2379"} }, `"http://w1:2379": want`},
-		{"no port", func(c *Config) { c.ListenClient = []string{"http://10.0.0.13"} }, `"http://10.0.0.13": want`},
+		{"a host name", func(c *Config) { c.ListenClient = []string{"http://w1:2379"} }, `"http://w1:2379": the URL must consist of`},
+		{"no port", func(c *Config) { c.ListenClient = []string{"http://10.0.0.13"} }, `"http://10.0.0.13": the URL must consist of`},
 		{"no scheme", func(c *Config) { c.ListenClient = []string{"10.0.0.13:2379"} }, "10.0.0.13:2379"},
 		{"https without certificate", func(c *Config) { c.ListenClient = []string{"https://10.0.0.13:2379"} }, "https needs the witness's own cert_file and cert_key_file"},
 		{"missing certificate", func(c *Config) {
