@@ -47,7 +47,7 @@ func TestAdviceForAUDPServiceThatAnswersFromTheHostsAddress(t *testing.T) {
 			"oifname eth0 udp sport 53 ip saddr set %s; }; }'", node.Addr))
 	}
 	awaitOnEachMember(c, health.Down, "answers from the host's own address")
-	advised(t, c.N1.Solovip("status").Text, "have it bind the VIP")
+	advised(t, c.N1.Solovip("status").Text, "bind it to the VIP instead")
 	for _, node := range c.Nodes() {
 		node.Shell("nft delete table ip source")
 	}

@@ -42,7 +42,7 @@ func TestAnyHostWillDo(t *testing.T) {
 	expectAnswer(t, c.W1, "explain VI_1 --if-lost n1 --json", 0, `"holder": "n2"`)
 	expectAnswer(t, c.W1, "explain VI_9", 2, "VI_1")
 	expectAnswer(t, c.W1, "fence why", 0, "held by n1")
-	expectAnswer(t, c.W1, "member list", 0, "mode lease", c.N2.Addr+" heard", "this witness")
+	expectAnswer(t, c.W1, "member list", 0, "mode lease", c.N2.Addr+" reachable", "this witness")
 	expectAnswer(t, c.W1, "handover --to n2 --yes", 1, "runs a witness")
 
 	expectAnswer(t, c.N2, "handover --yes", 1, "this node does not hold VI_1")
@@ -52,7 +52,7 @@ func TestAnyHostWillDo(t *testing.T) {
 	c.AwaitHolder(c.N2)
 	c.AwaitReady()
 	for _, node := range c.Nodes() {
-		expectAnswer(t, node, "handover --to n2", 0, "n2 holds VI_1 already")
+		expectAnswer(t, node, "handover --to n2", 0, "n2 already holds VI_1")
 	}
 	c.N2.PowerOff()
 	expectAnswer(t, c.N1, "handover --to n2 --yes", 1) // a silent holder is no success
@@ -70,7 +70,7 @@ func TestReloadCommand(t *testing.T) {
 
 	edit("key_file", "keyfile")
 	for _, h := range []*cluster.Host{c.N1, c.W1} {
-		awaitStatusText(c, h, "the next start would refuse it")
+		awaitStatusText(c, h, "At its next start, solovip would reject the file")
 	}
 	expectAnswer(t, c.N1, "status", 3)
 	expectAnswer(t, c.N1, "reload", 1, cluster.ConfFile+":5:")
@@ -84,7 +84,7 @@ func TestReloadCommand(t *testing.T) {
 	second := strings.TrimSuffix(cluster.VIP, "0")
 	edit(cluster.VIP, second, "hunter2", "hunter3")
 	expectAnswer(t, c.N1, "reload --dry-run", 0,
-		"authentication changes", "STOPS SERVING "+cluster.VIP, "releases VI_1", "VI_1 on n2 lacks "+second)
+		"authentication changes", "STOPS SERVING "+cluster.VIP, "releases VI_1", "VI_1 on n2 is missing the VIP "+second)
 	c.AwaitReady()
 	expectAnswer(t, c.N1, "status", 0, "was edited and is not loaded")
 	c.AwaitHolder(c.N1)
@@ -93,7 +93,7 @@ func TestReloadCommand(t *testing.T) {
 	edit()
 	c.N1.Shell(add)
 	c.N2.Shell(add)
-	expectAnswer(t, c.N2, "reload", 0, second+" is added", "VI_1 on n1 lacks "+second)
+	expectAnswer(t, c.N2, "reload", 0, second+" is added", "VI_1 on n1 is missing the VIP "+second)
 	expectAnswer(t, c.N1, "reload", 0, "n2 has the same", "configuration reloaded")
 	expectAnswer(t, c.N1, "reload --dry-run", 0, "no statement is added")
 	awaitStatusText(c, c.W1, cluster.VIP+", "+second)
@@ -118,9 +118,9 @@ func TestOrdersWhileMixed(t *testing.T) {
 	}
 	c.Start()
 	expectAnswer(t, c.N2, "handover --to n2 --yes", 1, "n1 runs an earlier release", "On n1, run: solovip handover VI_1 --to n2")
-	expectAnswer(t, c.N2, "handover --to n1", 0, "n1 holds VI_1 already")
+	expectAnswer(t, c.N2, "handover --to n1", 0, "n1 already holds VI_1")
 	expectAnswer(t, c.N2, "reload", 0, "NOT COMPARED: n1 runs an earlier release")
 	expectAnswer(t, c.N1, "reload", 1, "solovip node --reload")
-	expectAnswer(t, c.W1, "explain", 0, "has asked n2", "n1 holds VI_1")
+	expectAnswer(t, c.W1, "explain", 0, "comes from the node n2", "n1 holds VI_1")
 	awaitStatusText(c, c.W1, "VI_1 n1 "+cluster.VIP)
 }

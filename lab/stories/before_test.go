@@ -85,7 +85,7 @@ solovip config check && exit 1; solovip node --reload 2>&1 | grep 'did you mean 
 	s.awaitReady()
 
 	s.node("n2").must("touch", "/var/log/units.fails")
-	if said, err := s.node("n1").solovip("handover", "VI_1", "--yes"); err == nil || !strings.Contains(said, "has come back") {
+	if said, err := s.node("n1").solovip("handover", "VI_1", "--yes"); err == nil || !strings.Contains(said, "handover did not last") {
 		t.Errorf("a handover to a node whose guard fails: %v: %s", err, said)
 	}
 	if held := strings.Count(s.node("n2").must("journalctl", "-u", "solovip"), "-> MASTER"); held != 1 || !s.node("n1").holds() || !s.mounted("n1") {

@@ -77,7 +77,7 @@ func TestInstanceIsLeftOut(t *testing.T) {
 	b.await(await.Patience, "n1 serves the sound instance", func() bool { return n1.has("192.168.67.102", "") }, n1)
 	n1.write("runs", "", 0o644)
 	b.await(await.Patience, "the service is stopped", func() bool { return !running() }, n1)
-	if text, _ := n1.command("status"); !strings.Contains(text, "VI_1 is left out") {
+	if text, _ := n1.command("status"); !strings.Contains(text, "VI_1 was skipped") {
 		t.Errorf("the status does not tell it:\n%s", text)
 	}
 	n1.write("a.conf", conf, 0o644)

@@ -113,7 +113,7 @@ func TestBucketTroublesAreToldBeforeTheyMatter(t *testing.T) {
 		}, p.n1)
 	}
 	p.store.Behave(tinystore.Conduct{Status: http.StatusBadRequest, Code: "ExpiredToken"})
-	p.awaitVerdict("the keys have ended")
+	p.awaitVerdict("the session token of the access keys has expired")
 	awaitEvent(`"bucket out"`)
 	p.store.Behave(tinystore.Conduct{})
 	p.awaitVerdict("OK: ")
@@ -235,7 +235,7 @@ func TestBucketWhileMixed(t *testing.T) {
 	p.n1.must("standby", "off")
 	p.n2.powerOff()
 	p.await(20*time.Second, "the new program takes over", func() bool { return p.n1.has(bucketVIP, "") }, p.n1)
-	if n := p.n1.told("counts as deleted"); n > 0 {
+	if n := p.n1.told("is treated as deleted"); n > 0 {
 		t.Errorf("n1 takes the old release's object for a restored one:\n%s", p.n1.tail())
 	}
 }

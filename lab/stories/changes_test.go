@@ -55,7 +55,7 @@ var (
 		{name: "a mistyped VIP on the holder", from: siteVIP, to: siteNet + ".10", only: "n1", named: "would differ", lossToUndo: true},
 		{name: "a mistyped VIP", from: siteVIP, to: siteNet + ".10", named: "STOPS SERVING " + siteVIP, lossToUndo: true},
 		{name: "a VIP that is no address", from: siteVIP, to: siteVIP + "0", named: "rejects"},
-		{name: "a VIP that the holder lacks", from: vipLine, to: vipLine + siteNet + ".101/24\n", only: "n2", named: "lacks"},
+		{name: "a VIP that the holder lacks", from: vipLine, to: vipLine + siteNet + ".101/24\n", only: "n2", named: "is missing"},
 		{name: "a VIP on another link", from: "dev eth0", to: "dev eth1", named: "STOPS SERVING " + siteVIP},
 		{name: "a mistyped interface", from: "interface eth0", to: "interface eht0", named: "no interface eht0"},
 		{name: "a mistyped dev on the holder", from: "dev eth0", to: "dev eht0", only: "n1", named: "no interface eht0"},

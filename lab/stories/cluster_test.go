@@ -186,7 +186,7 @@ func fromKeepalivedToCluster(t *testing.T, m manager) { //nolint:thelper // the 
 		lb02.must("solovip", "renew")
 		last := w1.must("solovip", "renew")
 		said += "\n" + last
-		return strings.HasSuffix(last, "the mesh key is changed")
+		return strings.HasSuffix(last, "the mesh key has been changed")
 	})
 	lb01.must("solovip", "renew")
 	lb02.must("solovip", "renew")
@@ -313,7 +313,8 @@ func TestClusterGrows(t *testing.T) {
 	b.await(await.Patience, "it has it no more", func() bool { return !names() })
 	lb02.must("systemctl", "reload", "solovip")
 	b.await(30*time.Second, "the cluster without lb03 is safe", safe(lb01, lb02))
-	if out, err := lb03.in("solovip", "join", "--yes", token); err == nil || !strings.Contains(out, "no member") {
+	const refusal = "not the address of any cluster member"
+	if out, err := lb03.in("solovip", "join", "--yes", token); err == nil || !strings.Contains(out, refusal) {
 		t.Errorf("lb03 has left, and its invitation still counts: %v\n%s", err, out)
 	}
 	var seen string

@@ -261,7 +261,7 @@ func TestVMOperators(t *testing.T) {
 		if r := list.Servers[0].Reals[0]; r.Addr != "10.2.0.11:80" || r.Override != "drain" || r.Connections.Active != 1 {
 			t.Errorf("listed: %+v", r)
 		}
-		if out := d.says(); !strings.Contains(out, "OPERATOR says drain of real server 10.2.0.11:80") {
+		if out := d.says(); !strings.Contains(oneLine(out), "OPERATOR override (drain) on real server 10.2.0.11:80") {
 			t.Errorf("status says\n%s", out)
 		}
 		d.stop()
@@ -384,7 +384,7 @@ func (m *machine) role() string {
 func (m *machine) suspended() bool {
 	m.b.t.Helper()
 	out, _ := m.command("lvs", "list") // if the daemon does not answer yet, the checks are not suspended
-	return strings.Contains(out, "no checks while none")
+	return strings.Contains(out, "health checks are suspended")
 }
 
 // TestVMWithoutIPVS runs on a kernel without IPVS. solovip reports that, tries again, and holds the address regardless.
@@ -399,10 +399,11 @@ func TestVMWithoutIPVS(t *testing.T) {
 			t.Errorf("lvs list says\n%s", out)
 		}
 		d.b.await(await.Patience, "the status says that clients are not served", func() bool {
-			return strings.HasPrefix(d.says(), "DOWN: ") && strings.Contains(d.says("--json"), "nobody serves virtual server 10.2.0.100 80 TCP (the kernel has no IPVS")
+			const problem = "virtual server 10.2.0.100 80 TCP cannot serve clients (the kernel has no IPVS"
+			return strings.HasPrefix(d.says(), "DOWN: ") && strings.Contains(d.says("--json"), problem)
 		}, d)
 		d.b.never(3*time.Second, "the address went", func() bool { return !d.has("10.2.0.100", "") }, d)
-		if n := d.told("the table of IPVS cannot be read"); n != 1 {
+		if n := d.told("the IPVS table cannot be read"); n != 1 {
 			t.Errorf("told %d times, want once\n%s", n, d.tail())
 		}
 		d.stop()

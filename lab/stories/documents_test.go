@@ -319,7 +319,7 @@ func byHand(s trio) {
 // toThePackage replaces the program and the units that were copied to lb02.
 func toThePackage(s trio) {
 	s.lb02.must("cp", "/srv/1.0.0.deb", "/srv/solovip_1.0.0_amd64.deb")
-	s.lb02.sees("a program from before this package runs", "dpkg --force-confold -i...")
+	s.lb02.sees("a solovip that was installed before this package is still running", "dpkg --force-confold -i...")
 	for _, c := range []string{"rm -f /etc/systemd/system/...", "systemctl reenable solovip", "solovip node --take-over"} {
 		s.lb02.types(c)
 	}

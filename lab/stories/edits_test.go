@@ -61,7 +61,7 @@ func TestBackupWithAMistypedVIPReportsNoOutage(t *testing.T) {
 	mistypeVIP(c.Nodes()...)
 	c.N2.Stop()
 	c.N2.StartNode()
-	awaitOnScreen(c.Network, c.N2, "which nobody serves")
+	awaitOnScreen(c.Network, c.N2, "has "+cluster.VIP+", so no node is serving")
 	c.Never(checkFailsWithin, "the verdict is DOWN", func() bool {
 		s, _ := c.N1.Status()
 		return s.Verdict == health.Down
@@ -96,7 +96,7 @@ func TestReloadAsksBeforeItTakesAnAddressThatIsInUse(t *testing.T) {
 	if said := c.N1.Must("reload"); !strings.Contains(said, "is not in any network of eth0") {
 		t.Errorf("an address outside the host's networks gets no warning:\n%s", said)
 	}
-	awaitOnScreen(c.Network, c.N2, "lacks "+routed)
+	awaitOnScreen(c.Network, c.N2, "is missing "+routed)
 	c.N2.Must("reload", "--all")
 }
 
@@ -118,5 +118,5 @@ func TestStartCommandsMayDifferBetweenNodes(t *testing.T) {
 
 	c.N2.Shell(`sed -i '/^guard db/,/^}/d' solovip.conf`)
 	c.N2.Must("reload")
-	awaitOnScreen(c.Network, c.N1, "n2's configuration lacks db, which n1 has")
+	awaitOnScreen(c.Network, c.N1, "n2's configuration is missing db, which is configured on n1")
 }

@@ -43,7 +43,7 @@ func TestStatusNamesAKeepalivedBesideTheDaemon(t *testing.T) {
 	c.N2.Write("left.conf", "vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 51\npriority 1\nvirtual_ipaddress {\n"+
 		cluster.VIP+"/24\n}\n}\n", 0o644)
 	c.N2.Shell(`keepalived -P -f "$PWD/left.conf" -p "$PWD/main.pid" -r "$PWD/vrrp.pid" >/dev/null 2>&1`)
-	screen := awaitOnScreen(c.Network, c.N1, "DEGRADED: n2: keepalived is running beside solovip")
+	screen := awaitOnScreen(c.Network, c.N1, "DEGRADED: n2: keepalived is running alongside solovip")
 	c.N2.Shell(advised(t, screen, `kill \d+`))
 	c.AwaitReady()
 }

@@ -53,7 +53,7 @@ func TestSickNginx(t *testing.T) {
 	s.begin()
 	s.put("n1", "/run/sick", "")
 	s.awaitServed("n1 has fallen sick", "n2")
-	if starts := strings.Count(s.shell("n1", "journalctl -o cat -u solovip"), "after its start"); starts == 0 {
+	if starts := strings.Count(s.shell("n1", "journalctl -o cat -u solovip"), "after the service was started"); starts == 0 {
 		t.Error("the log does not say why a restart was given up")
 	}
 }
@@ -267,12 +267,14 @@ func TestSystemdHangs(t *testing.T) {
 	}
 	signal(syscall.SIGSTOP)
 	t.Cleanup(func() { signal(syscall.SIGCONT) })
-	if said, err := s.node("n1").solovip("handover", "VI_1", "--yes"); err == nil || !strings.Contains(said, "could not verify a stop") {
+	// The node refuses if it has already noticed the hang. Otherwise the command's own query of systemd does. Both say this.
+	const refusal = "verify that its guarded services"
+	if said, err := s.node("n1").solovip("handover", "VI_1", "--yes"); err == nil || !strings.Contains(said, refusal) {
 		t.Errorf("the handover says: %v: %s", err, said)
 	}
 	s.await("the status says so", func() bool {
 		said, _ := s.node("n1").solovip("status") // the exit code is the verdict
-		return strings.Contains(said, "DEGRADED: VI_1 on n1: solovip cannot tell whether nginx.service runs")
+		return strings.Contains(oneLine(said), "DEGRADED: VI_1 on n1: solovip cannot tell whether nginx.service is running")
 	})
 	s.awaitServed("systemd hangs", "n1")
 	signal(syscall.SIGCONT)

@@ -64,8 +64,11 @@ func toldFaults() map[string]toldFault {
 			config: curlCheck(-60), stage: onN1("touch ../n2/sick sick"), repair: onN1("rm sick"),
 			cause: "on n1 script web is down (exit status 22)", delay: 2 * time.Second,
 		},
-		"url":   {config: urlCheck, stage: onN1("touch sick"), cause: "fails (status 503)", delay: 2 * time.Second},
-		"guard": {config: cluster.Config{Blocks: guardedNginx}, stage: onN1("kill -KILL $(cat server.pid)"), cause: "guard web has ended"},
+		"url": {config: urlCheck, stage: onN1("touch sick"), cause: "fails (status 503)", delay: 2 * time.Second},
+		"guard": {
+			config: cluster.Config{Blocks: guardedNginx}, stage: onN1("kill -KILL $(cat server.pid)"),
+			cause: "the service of guard web has ", // stopped or exited, depending on how solovip has noticed it
+		},
 		"firewall": {
 			config: urlCheck, stage: onN1(fmt.Sprintf(wall, "tcp dport 80 reject")), repair: onN1("nft delete table ip wall"),
 			cause: "a firewall rejects the port", delay: 4 * time.Second,
@@ -290,7 +293,7 @@ guard db {
 			}
 		}
 	}
-	if !strings.Contains(c.N1.Log()+c.N2.Log(), "after it said") || strings.Contains(c.W1.Log(), secret) {
+	if !strings.Contains(c.N1.Log()+c.N2.Log(), "after printing") || strings.Contains(c.W1.Log(), secret) {
 		t.Error("the output has to be in the log of its own host, and only there")
 	}
 }

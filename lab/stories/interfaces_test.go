@@ -57,7 +57,7 @@ func TestAnInterfaceForEachInstance(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if bad := regexp.MustCompile(`.*(a worker hangs|releasing the VIP|somebody has changed).*`).Find(log); bad != nil {
+	if bad := regexp.MustCompile(`.*(a worker process is not responding|releasing the VIP|somebody has changed).*`).Find(log); bad != nil {
 		t.Errorf("n1 says: %s", bad)
 	}
 }
@@ -72,13 +72,16 @@ func TestMemberWithoutItsAddress(t *testing.T) {
 		"guard web {\nprotects VI_1\nstart \"/bin/touch @DIR@/runs\"\nstop \"/bin/rm -f @DIR@/runs\"\nstatus \"/bin/test -e @DIR@/runs\"\n}\n"
 	address := func(verb, a string) { net.run("ip", "-n", net.ns(n1.name), "address", verb, a+"/24", "dev", "eth0") }
 	waits := func(text string) {
-		net.await(20*time.Second, "n1 says: "+text, func() bool { out, code := n1.command("status"); return code != 0 && strings.Contains(out, text) }, n1)
+		net.await(20*time.Second, "n1 says: "+text, func() bool {
+			out, code := n1.command("status")
+			return code != 0 && strings.Contains(oneLine(out), text)
+		}, n1)
 	}
 	well := func() bool { _, code := n1.command("status"); return code == 0 }
 	address("delete", n1.addr)
 	n1.solovip(n1.write("a.conf", conf, 0o644))
 	n2.solovip(n2.write("a.conf", conf, 0o644))
-	waits("this host has no address yet")
+	waits("this host has no IP address yet")
 	runs := n1.write("runs", "", 0o644)
 	net.await(20*time.Second, "a service that the boot has started is stopped", func() bool { _, err := os.Stat(runs); return err != nil }, n1)
 	n1.write("a.conf", conf+"vrrp_instance VI_2 {\n", 0o644)
