@@ -59,7 +59,7 @@ func TestAddressIsMissingOnTheHolder(t *testing.T) {
 		// If both started together, n2 could reach the witness first and take the claim. n1 is no better, so n2 would keep it.
 		b.await(await.Patience, "n1 holds the claim", func() bool { return n1.has("10.87.0.100", "") }, n1)
 	}
-	allSay(both, "DOWN: VI_1 on n1: fd87::100 is not being served, because IPv6 is disabled on eth0", remedy)
+	allSay(both, "DOWN: VI_1 on n1: clients cannot reach fd87::100, because IPv6 is disabled on eth0", remedy)
 	b.never(7*time.Second, "the claim moves in vain", func() bool { return !n1.has("10.87.0.100", "") }, both...)
 	typed(n2, remedy)
 	allSay(both, "DEGRADED: VI_1 on n1: fd87::100 would be missing here")
@@ -97,7 +97,7 @@ func TestUplinkComesBack(t *testing.T) {
 	routed := func() bool { return strings.Count(typed(m, "ip route; ip -6 route"), " via ") == 2 }
 	b.await(20*time.Second, "the routes are there", routed, m)
 	typed(m, "ip link set eth1 down")
-	allSay([]*machine{m}, "DOWN: ", "192.0.2.100, fd87::100 is not being served, because interface eth1 is down",
+	allSay([]*machine{m}, "DOWN: ", "clients cannot reach 192.0.2.100, fd87::100, because interface eth1 is down",
 		"ip link set eth1 up")
 	typed(far, "sysctl -w net.ipv4.conf.eth1.arp_accept=1; ip neighbour flush dev eth1")
 	typed(m, "ip link set eth1 up")

@@ -51,7 +51,7 @@ const (
 //
 //nolint:gochecknoglobals // a table
 var (
-	addressMissing = Row{health.Network, health.Down, "{about} is not being served, because {1}", "{2}"}
+	addressMissing = Row{health.Network, health.Down, "clients cannot reach {about}, because {1}", "{2}"}
 	wouldLack      = Row{health.Network, health.Degraded, "{about} would be missing here after a takeover, because {1}", "{2}"}
 	lacked         = Row{
 		health.Network, health.Degraded,

@@ -90,7 +90,7 @@ func (t *unitTest) check(ctx context.Context, p *plan) node.Rehearsed {
 	for _, u := range states {
 		word := shellword.Quote(u.name)
 		if u.code() == readiness.UnitMasked {
-			return failed("systemctl unmask "+word, fmt.Errorf("this node's guarded unit %s is masked", u.name))
+			return failed("systemctl unmask "+word, fmt.Errorf("the guarded unit %s is masked", u.name))
 		}
 		if u.code() == readiness.UnitNotLoaded {
 			return failed("systemctl status "+word, fmt.Errorf("systemd cannot load the guarded unit %s (%s)", u.name, u.load))
