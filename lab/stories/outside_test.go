@@ -84,7 +84,7 @@ func TestConfigurationDoesNotAnswer(t *testing.T) {
 	}
 	begun := time.Now()
 	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "refused") || !strings.Contains(out,
-		"the new program would not be able to start") {
+		"the new solovip process would not be able to start") {
 		t.Errorf("a new program, with errors in the file: %d after %v, %s", code, time.Since(begun), out)
 	}
 
@@ -198,7 +198,7 @@ func TestServiceStartedByOthers(t *testing.T) {
 		m.b.await(await.Patience, "it is noticed", func() bool { return m.number("pid") == by.Process.Pid }, m)
 		m.b.await(await.Patience, "it is stopped", func() bool { return !lives(by.Process.Pid) }, m)
 	}
-	if out := m.says(); !strings.Contains(out, "stopped 2 times because somebody else") {
+	if out := m.says(); !strings.Contains(oneLine(out), "stopped 2 times because somebody else") {
 		t.Errorf("the status says:\n%s", out)
 	}
 }
@@ -313,7 +313,7 @@ func TestDamagedProgram(t *testing.T) {
 	install([]byte("#!/bin/sh\necho 'solovip.conf:1:1: error: unknown keyword'; exit 2\n"))
 	b.await(20*time.Second, "the status warns of the installed program", func() bool {
 		out, _ := m.command("status", "--json")
-		return strings.Contains(out, "the installed program refuses the configuration")
+		return strings.Contains(out, "the newly installed version of solovip rejects the configuration")
 	}, m)
 	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "unknown keyword") {
 		t.Errorf("a program that refuses the file: %d, %s", code, out)
@@ -388,7 +388,8 @@ func TestPauseOutlastsAnUpgrade(t *testing.T) {
 	m.awaitStarted()
 	m.must("guard", "pause", "VI_1")
 	worker := m.worker()
-	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "`solovip guard resume VI_1` ends that") || m.worker() != worker {
+	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "run `solovip guard resume VI_1` first") ||
+		m.worker() != worker {
 		t.Errorf("while the service is paused: %d, %s", code, out)
 	}
 	m.must("guard", "resume", "VI_1")

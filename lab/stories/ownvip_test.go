@@ -39,7 +39,7 @@ func TestHolderWithNATDoesNotJudgeItsVIP(t *testing.T) {
 	c := checkedCluster(t, checkedNginx, "")
 	c.AwaitHolder(c.N1)
 	c.N1.Shell("nft 'table ip site { chain in { type nat hook prerouting priority -100; tcp dport 80 redirect to :8080; }; }'")
-	awaitStatusText(c, c.N1, "not checked at "+cluster.VIP+":80 from n1: NAT")
+	awaitStatusText(c, c.N1, "not checked at "+cluster.VIP+":80 from n1: a NAT rule may apply")
 	c.N1.Shell("nft 'flush chain ip site in; add rule ip site in tcp dport 81 redirect to :8080; " +
 		"add rule ip site in ip daddr 192.0.2.1 dnat to 192.0.2.2'")
 	awaitStatusText(c, c.N1, "answers at "+cluster.VIP+":80 (tested from n1, ")
@@ -68,13 +68,13 @@ func TestEachKindOfCheckMovesTheVIP(t *testing.T) {
 	c.N1.StartNode()
 	c.N2.StartNode()
 	c.Await("a node holds", func() bool { return c.N1.Has(cluster.VIP) || c.N2.Has(cluster.VIP) })
-	awaitStatusText(c, c.N1, "only a redirect (status 301), which does not test the site. Write: health https://127.0.0.1/;")
+	awaitStatusText(c, c.N1, "only a redirect (status 301), which does not test the site. Use: health https://127.0.0.1/;")
 	reconfigure := func(node *cluster.Host, settings string) {
 		node.Write("server.conf", fmt.Sprintf(server.conf, settings), 0o644)
 		node.Shell("kill -HUP $(cat server.pid)")
 	}
 	for _, fault := range []struct{ from, to, told string }{
-		{"return 200", "ssl_reject_handshake on", "probably wants virtualhost NAME"},
+		{"return 200", "ssl_reject_handshake on", "probably needs a host name: add virtualhost NAME"},
 		{"listen 25", "listen 26", "FAILS at tcp://127.0.0.1:25"},
 		{"return 204", "return 503", "FAILS at /usr/bin/curl: exit status 22"},
 	} {

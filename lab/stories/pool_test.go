@@ -151,7 +151,7 @@ func TestVMStatusOfAPool(t *testing.T) {
 		p.says("DEGRADED", "has lost its quorum: the remaining real servers get the connections")
 		p.servers["s2"].down(":80")
 		p.serves(poolVIP+":80", "")
-		p.says("DEGRADED", "nobody serves virtual server 10.2.0.100 80 TCP")
+		p.says("DEGRADED", "virtual server 10.2.0.100 80 TCP cannot serve clients")
 		p.servers["s1"].serve(":80")
 		p.servers["s2"].serve(":80")
 		p.serves(poolVIP+":80", "s1", "s2")

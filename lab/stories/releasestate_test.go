@@ -103,7 +103,7 @@ func (s *mixedSite) opensFrozenState(r release.Release, next program) {
 	if leftAVote := release.Compare(r.Number, "0.4.0") >= 0; leftAVote {
 		s.await("n2 keeps to its parting vote, and waits for n1", func() bool {
 			out, _ := s.hosts["n2"].solovip("status", "--json") // the exit code is the verdict
-			return strings.Contains(out, "may still hold the VIP by the vote")
+			return strings.Contains(out, "may still hold the VIP with the vote")
 		})
 		s.b.never(failoverGap, "n2 holds in spite of its vote", s.hosts["n2"].holds)
 		s.must("n2", "take", "VI_1", "--yes")
@@ -117,7 +117,8 @@ func (s *mixedSite) opensFrozenState(r release.Release, next program) {
 	s.must("n2", "fence", "clear")
 	s.await("the ban is cleared", func() bool { c := claimIn(s.snapshot("n2"), "VI_2"); return c.Name != "" && c.Fenced == nil })
 	for name := range s.hosts {
-		if log := textOf(t, s.plain(name).path("log")); strings.Contains(log, "damaged") || strings.Contains(log, "counts as lost") {
+		log := textOf(t, s.plain(name).path("log"))
+		if strings.Contains(log, "damaged") || strings.Contains(log, "saved state is lost") {
 			t.Errorf("%s has lost something", name)
 		}
 	}
@@ -178,7 +179,7 @@ func TestStateOfANewerRelease(t *testing.T) {
 		h.write(file, newer, 0o600)
 		h.install(underTest(t))
 		h.ended()
-		said := strings.Contains(h.tail(), file+": it has format 99, and this solovip reads formats up to")
+		said := strings.Contains(h.tail(), file+": the data has format 99, but this release of solovip reads only formats up to")
 		if code := h.cmd.ProcessState.ExitCode(); code != 2 || !said || textOf(t, h.path(file)) != newer {
 			t.Errorf("%s ends with %d, and %s has %s", name, code, file, textOf(t, h.path(file)))
 		}

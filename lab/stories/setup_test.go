@@ -128,7 +128,7 @@ func TestWrongValuesOfInit(t *testing.T) {
 	s.must("n1", "join", "--yes", token)
 	s.refuses("w1", "n1 has already joined the cluster", s.initWith(values+" --router-id 9")...)
 	s.shell("n1", "sed -i 's|127.0.0.1/|127.0.0.1:80/|' /etc/solovip/solovip.conf; solovip reload")
-	s.refuses("n2", "n1 has other checks", "join", "--yes", token)
+	s.refuses("n2", "the node n1, which has different checks", "join", "--yes", token)
 	s.put("n2", "/etc/solovip/solovip.conf", s.written("n1", "/etc/solovip/solovip.conf"))
 	s.must("n2", "join", "--yes", token)
 	s.awaitReady()
@@ -154,7 +154,7 @@ func TestPairWithAMistypedPeer(t *testing.T) {
 	if said := s.must("n2", "join", "--yes", token); !strings.Contains(said, "already paired with n1") {
 		t.Errorf("a second join says:\n%s", said)
 	}
-	s.refuses("n1", "in a pair already", mistyped...)
+	s.refuses("n1", "already in a pair", mistyped...)
 }
 
 // A pair with keepalived becomes one in mode veto, whichever node begins. Clients lose at most 2 s.

@@ -35,8 +35,8 @@ func TestSplitOnARealNode(t *testing.T) {
 	t.Log(out)
 	rest := out
 	inOrder := []string{
-		"--- before\nOK", "\ncut off; the kernel will restore traffic at ", "NO KNOWN HOLDER", "\nover after 15",
-		"\n--- after\n",
+		"--- before\nOK", "\ntraffic is now blocked; the kernel will restore it at ", "NO KNOWN HOLDER",
+		"\nover after 15", "\n--- after\n",
 	}
 	for _, want := range inOrder {
 		at := strings.Index(rest, want)
@@ -101,8 +101,8 @@ func TestTotalSplitInModeVeto(t *testing.T) {
 			lan.Never(4*time.Second, "one gives way", func() bool { return !holds(n1) || !holds(n2) })
 			answer := <-said
 			t.Log(answer.Text)
-			before, _, _ := strings.Cut(answer.Text, "\ncut off")
-			if answer.Code != 0 || !strings.Contains(before, "two real holders") {
+			before, _, cut := strings.Cut(answer.Text, "\ntraffic is now blocked")
+			if answer.Code != 0 || !cut || !strings.Contains(before, "a real split brain") {
 				t.Errorf("exit code %d, or no warning before the cut", answer.Code)
 			}
 			lan.Await("one holds it again", func() bool { return holds(n1) != holds(n2) })

@@ -32,7 +32,7 @@ func TestUnknownVirtualRouter(t *testing.T) {
 	n1, n2 := b.machine("n1", 11), b.machine("n2", 12)
 	n1.solovip(n1.write("a.conf", strings.ReplaceAll(strangerConf, "@VRID@", "51"), 0o644))
 	n2.solovip(n2.write("a.conf", strings.ReplaceAll(strangerConf, "@VRID@", "52"), 0o644))
-	const told = "adverts of a virtual router that is not configured here"
+	const told = "adverts of a virtual router that is not configured on this node"
 	b.await(20*time.Second, "each tells of the other", func() bool {
 		return strings.Contains(n1.tail(), told) && strings.Contains(n2.tail(), told)
 	}, n1, n2)

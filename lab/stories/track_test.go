@@ -399,13 +399,13 @@ func TestWhatOutlastsATakeOver(t *testing.T) {
 	_, _ = in.Close(), process.Wait() // it ends with an error
 	b.await(20*time.Second, "the first instance is out", func() bool { return !holds(1) }, m)
 
-	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "notify scripts are queued") {
+	if out, code := m.command("node", "--take-over"); code != 1 || !strings.Contains(out, "the scripts queued after it would be lost") {
 		t.Errorf("while a script waits: %d, %s", code, out)
 	}
 	m.write("go", "", 0o644)
 	m.write("a.conf", "vrrp_script late {\nscript \"/bin/sleep 0.5\"\nweight 1\n}\n"+conf+instance(4, "track_script {\nlate\n}"), 0o644) // the next program waits for it
 	m.must("node", "--take-over")
-	if log, _ := os.ReadFile(filepath.Join(m.dir, "log")); strings.Contains(string(log), "somebody has added it") {
+	if log, _ := os.ReadFile(filepath.Join(m.dir, "log")); strings.Contains(string(log), "somebody had added the address") {
 		t.Errorf("it has removed what was left in place\n%s", m.tail())
 	}
 	b.await(20*time.Second, "the script is told", func() bool {

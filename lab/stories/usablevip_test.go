@@ -76,7 +76,7 @@ func TestVIPServesRouterAdverts(t *testing.T) {
 	c.N1.Write("dnsmasq.conf", "port=0\nleasefile-ro\nenable-ra\ndhcp-range=::,constructor:eth*,ra-only\n", 0o644)
 	c.N1.Shell("dnsmasq -d -C $PWD/dnsmasq.conf >dnsmasq.log 2>&1 &")
 	advised := func() bool {
-		return strings.Contains(c.N1.Shell(underTest(t).path+" config check "+cluster.ConfFile+" 2>&1"), "write permanent_vips on")
+		return strings.Contains(c.N1.Shell(underTest(t).path+" config check "+cluster.ConfFile+" 2>&1"), "set `permanent_vips on`")
 	}
 	reload := func(value string, permanent int) {
 		t.Helper()
