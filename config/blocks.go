@@ -454,7 +454,8 @@ func (l *loader) readWatchdog(f *Fencing, args []syntax.Word) {
 	}
 	switch {
 	case len(args) > 1 || len(args) > 0 && named && mode == WatchdogOff:
-		l.Fail(args[len(args)-1], "use off alone, or preferred or required with one device, as in watchdog required "+defaultWatchdog,
+		l.Fail(args[len(args)-1], "use watchdog off without a device, or give at most one device after preferred or required, as "+
+			"in watchdog required "+defaultWatchdog,
 			"watchdog has too many values")
 		return
 	case len(args) == 1:
@@ -506,7 +507,7 @@ func (l *loader) readGate(f *Fencing, w syntax.Word) {
 func (l *loader) finishGate() {
 	if l.cfg.Fencing.Gate == GateOff && l.cfg.Permits() {
 		l.Fail(l.gate, "use gate on, which blocks an expired VIP with nftables; if the kernel has no nf_tables, use gate lifetime, "+
-			"which removes the VIP up to 1.3 s later and slows failover by as much",
+			"which takes up to 1.3 s longer to remove an expired VIP, and so makes a failover up to 1.3 s slower",
 			"gate off is not allowed in mode lease or quorum: if a node's daemon froze or was killed, nothing would stop that "+
 				"node from answering on its VIPs")
 	}

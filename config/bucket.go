@@ -94,6 +94,7 @@ func (l *loader) finishBucket() {
 			`a bucket block does not work with "gate lifetime", because the kernel would remove an expired VIP too late`)
 	case len(c.Nodes) != 2 || len(c.Witnesses) > 0:
 		l.Advise(b.head, "remove the bucket block",
-			"the bucket block has no effect, because an object store only votes in a cluster of two nodes without a witness")
+			"the bucket block has no effect, because a bucket can only be the tie-breaker "+
+				"of a cluster of two nodes without a witness")
 	}
 }

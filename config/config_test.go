@@ -349,7 +349,7 @@ func TestIPv6(t *testing.T) {
 			"warning: mcast_src_ip 10.0.0.1 is not of the same address family"},
 		{"version 2", "version 2\nvirtual_ipaddress {\nfe80::5\n}", ""},
 		{"version 2 behind the family", "virtual_ipaddress {\nfe80::5\n}\nversion 2",
-			"warning: version 2 is ignored after an IPv6 address: version 3 is used"},
+			"warning: version 2 is ignored, because it follows an IPv6 address: version 3 is used"},
 		{"version 2 with vrrp_strict", "strict_mode\nversion 2\nvirtual_ipaddress {\nfe80::5\n}", "warning: vrrp_strict does not allow version 2 over IPv6"},
 		{
 			"version 2 with a password", "version 2\nauthentication {\nauth_type PASS\nauth_pass abc\n}\nvirtual_ipaddress {\nfe80::5\n}",
@@ -507,9 +507,11 @@ func TestWatchdog(t *testing.T) {
 		{"watchdog dev", Watchdog{}, "use off, or use preferred or required followed by the full path of the device"},
 		{"watchdog required watchdog0", Watchdog{}, "use off, or use preferred or required followed by the full path of the device"},
 		{"watchdog off /dev/watchdog", Watchdog{},
-			"use off alone, or preferred or required with one device, as in watchdog required /dev/watchdog"},
+			"use watchdog off without a device, or give at most one device after preferred or required, " +
+				"as in watchdog required /dev/watchdog"},
 		{"watchdog required /dev/watchdog 10", Watchdog{},
-			"use off alone, or preferred or required with one device, as in watchdog required /dev/watchdog"},
+			"use watchdog off without a device, or give at most one device after preferred or required, " +
+				"as in watchdog required /dev/watchdog"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.line, func(t *testing.T) {

@@ -131,7 +131,8 @@ func (l *loader) holdOnce(all []entry) {
 			text += fmt.Sprintf(": %s is used", holder.Prefix)
 		}
 		if e.instance != holder.instance {
-			text = fmt.Sprintf("%s is also in %s, at %s, which manages the address; this instance only advertises it",
+			text = fmt.Sprintf("%s is also in %s, at %s: that instance adds and removes the address, and this instance only "+
+				"advertises it",
 				e.Prefix.Addr(), quote(holder.instance), holder.Pos)
 		}
 		l.Report.Add(Finding{Pos: e.Pos, Width: len(e.Prefix.Addr().String()), Severity: Warning, Text: text, Remedy: "remove one of the two"})

@@ -72,7 +72,8 @@ func (l *loader) namedPipe(n *syntax.Node, to *FIFO) {
 		return
 	case !strings.HasPrefix(path.Text, "/"):
 		l.Advise(path, "use the full path",
-			"%s %s: a relative path depends on where the daemon was started, so no FIFO is used", n.Keyword(), quote(path.Text))
+			"%s %s: a relative path depends on where the daemon was started, so this line is ignored and no FIFO is used",
+			n.Keyword(), quote(path.Text))
 		return
 	}
 	to.Path, to.Pos = args[0].Text, args[0].Pos

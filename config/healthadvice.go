@@ -35,7 +35,8 @@ func warnOfCutURL(r *reading.Reader, url syntax.Word, options []syntax.Word) {
 		if len(lostOptions) > 0 {
 			lost = "the rest of the URL and the options after it are ignored"
 		}
-		remedy := "if you meant a comment, put a space before it; otherwise put the URL in double quotes: " + strings.Join(words, " ")
+		remedy := "if you meant a comment, put a space before the comment; if that text is part of the URL, put the URL in double " +
+			"quotes: " + strings.Join(words, " ")
 		r.Advise(url, remedy, "a comment begins at the %c in this URL: %s", lostEnd[0], lost)
 		return
 	}

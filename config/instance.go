@@ -170,7 +170,7 @@ func (l *loader) readElection(d *draft, n *syntax.Node) bool {
 		case d.Version != 0 && v != d.Version:
 			l.Warn(w, "remove this line", "version is given twice: the first one is used, as in keepalived")
 		case v == 2 && d.family.Is6():
-			l.Warn(w, "use version 3", "version 2 is ignored after an IPv6 address: version 3 is used, as in keepalived")
+			l.Warn(w, "use version 3", "version 2 is ignored, because it follows an IPv6 address: version 3 is used, as in keepalived")
 			d.Version = 3
 		default:
 			d.Version = v

@@ -26,7 +26,7 @@ func (c *Cluster) NetworkOf(a netip.Addr) (found MeshNetwork, ok bool) {
 // readMeshNetwork reads mesh_network NETWORK, mesh_network NETWORK off, or mesh_network off.
 func (l *loader) readMeshNetwork(c *Cluster, n *syntax.Node) {
 	const form = `give a network such as 10.8.0.0/24; to keep mesh traffic away from that network, add "off" after it; ` +
-		`"mesh_network off" applies to all networks`
+		`"mesh_network off" turns off all additional networks`
 	args := n.Args()
 	off := args[len(args)-1].Text == "off"
 	prefixes := []netip.Prefix{netip.PrefixFrom(netip.IPv4Unspecified(), 0), netip.PrefixFrom(netip.IPv6Unspecified(), 0)}

@@ -79,7 +79,7 @@ func addOwn(tree *syntax.Tree, report *Report, file string, how syntax.Options) 
 		report.Add(Finding{ // without its place, or its line would be shown with any password in it
 			Severity: Warning, Remedy: "move keepalived's blocks from that file into keepalived.conf, or remove them",
 			Text: "when solovip runs under the name keepalived, " +
-				"it ignores keepalived's blocks and reads only solovip's own blocks from " + n.Pos().File,
+				"it reads only solovip's own blocks from this file, and ignores keepalived's blocks in it: " + n.Pos().File,
 		})
 	}
 }

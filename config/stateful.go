@@ -120,8 +120,9 @@ func (l *loader) crossStateful() {
 		if part := l.cfg.Guards[i].Stateful.Pacemaker; part != "" {
 			l.Advise(word,
 				"use promote and role commands of your own, or make the VIP follow the service's own failover: see docs/tasks/data.md",
-				"the OCF agent of guard %s needs Pacemaker's %s, and without that a replica may be missing data; the status will "+
-					"therefore never be OK, and a backup is promoted only after you run `solovip guard clear`", quote(g.Name), part)
+				"the OCF agent of guard %s needs Pacemaker's %s, which solovip does not provide, so a replica may be missing data. "+
+					"The status will therefore never be OK, and a backup is promoted only after you run `solovip guard clear`",
+				quote(g.Name), part)
 		}
 		second := func(o Guard) bool { return o.Protects == g.Protects && o.Stateful.StayOut }
 		if g.Stateful.StayOut && slices.ContainsFunc(l.cfg.Guards[:i], second) {

@@ -99,7 +99,8 @@ func (l *loader) finishStrict(d *draft) {
 	l.reset(d, d.strict.accept.Text == "accept" && !owner && version == 2 && !d.family.Is6(), "accept in version 2", func() { d.NoAccept = true })
 	d.StrictDrops = d.NoAccept && d.strict.accept.Text != "no_accept" && len(d.Addresses)+len(d.Excluded) > 0
 	if d.StrictDrops {
-		l.Advise(d.name, "remove vrrp_strict and strict_mode; if the addresses are only gateways, add no_accept to the instance",
+		l.Advise(d.name, "remove vrrp_strict and strict_mode; or, if the addresses are only gateways and the packets should be "+
+			"dropped, add no_accept to the instance",
 			"vrrp_strict drops every packet to the addresses of vrrp_instance %s, as in keepalived: no client is served", quote(d.Name))
 	}
 }

@@ -184,7 +184,8 @@ func tracked[T any](l *loader, d *draft, t trackDraft, kind string, all []T, abo
 		l.Warn(t.word, reading.DidYouMean(t.Name, names), "there is no %s %s: the entry is ignored", kind, quote(t.Name))
 		l.dropped.add(d.Name, kind, t.Name, t.Pos, dropUndefined)
 	case l.places[places[i]] > l.places[block]:
-		l.Warn(t.word, "move the definition above this block; it then takes effect, so test what happens when the check fails",
+		l.Warn(t.word, "move the definition above this block; the check will then take effect, "+
+			"so test what happens when the check fails",
 			"%s %s is defined below the block that tracks it, at %s: the entry is ignored, as in keepalived", kind, quote(t.Name),
 			places[i])
 		l.dropped.add(d.Name, kind, t.Name, places[i], dropLate)
@@ -204,7 +205,7 @@ func (l *loader) finishFileTracks(d *draft, files []trackDraft) {
 			t.Weight, t.Reverse = f.Weight, f.Reverse
 		}
 		if fixed := l.fixed(d, t); t.Weight != 0 && fixed != "" {
-			l.Warn(t.word, "if that is intended, add weight 0 to this entry",
+			l.Warn(t.word, "if the file is meant to put the instance into FAULT, add weight 0 to this entry",
 				"the priority of %s cannot change: the weight is ignored, and any number except 0 in the file %s puts the instance "+
 					"into FAULT", fixed, quote(t.Name))
 			t.Weight, t.Reverse = 0, false

@@ -179,8 +179,9 @@ func unanswered(server netip.AddrPort, err error) error {
 	rejected := ok && op.Op == "dial"
 	dropped := errors.Is(err, context.DeadlineExceeded)
 	if rejected || dropped {
-		return fmt.Errorf("the host that issued the token cannot be reached. Open TCP port %d on that host. If the port is open, run "+
-			"`solovip invite` on that host to start the join service, and see `journalctl -u solovip-enrolment`. The error was: %w",
+		return fmt.Errorf("the host that issued the token cannot be reached. Open TCP port %d on that host. "+
+			"If the port is already open, run `solovip invite` on that host to start the join service, "+
+			"and see `journalctl -u solovip-enrolment`. The error was: %w",
 			server.Port(), err)
 	}
 	if cert, ok := errors.AsType[x509.CertificateInvalidError](err); ok && cert.Reason == x509.Expired {

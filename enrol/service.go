@@ -94,7 +94,7 @@ func (s *Service) Run(ctx context.Context) error {
 	var listen net.ListenConfig
 	l, err := listen.Listen(ctx, "tcp", s.Addr.String())
 	if err != nil {
-		return fmt.Errorf("enrolment: %w", err)
+		return fmt.Errorf("cannot start the enrolment service: %w", err)
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(a.cert)
@@ -115,7 +115,7 @@ func (s *Service) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	s.Logger.Info("the enrolment service is listening, so hosts can join", "address", s.Addr)
 	if err := server.ServeTLS(fair.Limit(l, maxConnections), "", ""); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("enrolment: %w", err)
+		return fmt.Errorf("the enrolment service has failed: %w", err)
 	}
 	return nil
 }
@@ -176,9 +176,9 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 			"If `solovip init` was given a wrong address for this host, and another node has already joined the witness, "+
 			"run `solovip member replace NAME NAME %[1]v` on that node, with the joining host's node name as NAME both times. "+
 			"Then run `solovip invite` on the witness.\n"+
-			"If there is no witness, or no node has joined it yet, run `solovip init` again with the right address, "+
-			"and follow its advice.\n"+
-			"To add a further node, run `solovip invite NAME=%[1]v` on the witness",
+			"If the address was wrong, but there is no witness or no node has joined it yet, run `solovip init` again with the "+
+			"right address, and follow its advice.\n"+
+			"To add this host as a further node, run `solovip invite NAME=%[1]v` on the witness",
 			from.Addr().Unmap())
 	}
 	if m.Witness {

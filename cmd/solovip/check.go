@@ -133,9 +133,9 @@ func watchdogText(cfg *config.Config) (string, error) {
 		return text + "no guarded service depends on the watchdog to stop it, so the watchdog timeout T has no upper limit\n", nil
 	case timeout > most:
 		return text + fmt.Sprintf("T <= R + X + G - P, where G is the time that the guarded services take to stop: "+
-			"%v is MORE than %v\nThe watchdog timeout has to be a whole number of seconds, and is therefore too long: "+
-			"another node could start the guarded services before this machine is reset. Raise hold, "+
-			"or the guards' kill_timeout.\n", timeout, most), nil
+			"%v is MORE than %v\nThe watchdog timeout is too long, and cannot be shortened because it has to be a whole number of "+
+			"seconds: another node could start the guarded services before this machine is reset. "+
+			"Raise the hold time, or the guards' kill_timeout.\n", timeout, most), nil
 	}
 	return text + fmt.Sprintf("The watchdog must reset this machine before another node starts the guarded services, "+
 		"which take the time G to stop:\nT <= R + X + G - P: %v <= %v\n", timeout, most), nil
@@ -151,7 +151,8 @@ func checkWatchdog(cfg *config.Config, report *config.Report) {
 		Pos: cfg.Fencing.Pos, Severity: config.Warning,
 		Text: fmt.Sprintf("the watchdog timeout must be at least %v, but this timing allows at most %v: "+
 			"another node could start the guarded services before the watchdog has reset this machine", timeout, most),
-		Remedy: "raise hold in the witness's timing, or the guards' kill_timeout: `solovip config timing` shows the calculation",
+		Remedy: "raise the hold time in the timing line of the witness block, or raise the guards' kill_timeout: " +
+			"`solovip config timing` shows the calculation",
 	}
 	if cfg.Fencing.Watchdog.Mode == config.WatchdogRequired {
 		f.Severity = config.Error

@@ -32,7 +32,7 @@ func configTest(c *cli.Context, check func() error) error {
 	}
 	log, err := os.Create(name)
 	if err != nil {
-		return fmt.Errorf("--config-test: %w", err)
+		return fmt.Errorf("cannot create the file for --config-test: %w", err)
 	}
 	c.App.Writer = log
 	err = check()

@@ -142,7 +142,7 @@ func changeMembers(c *cli.Context, steps func(*cli.Context) ([]arbiter.Change, e
 		return fmt.Sprintf("members changed (epoch %d of the member list): %s", s.Members.Epoch, strings.Join(done, ", ")), true
 	})
 	if errors.Is(err, errUnfinished) {
-		return fmt.Errorf("%w. The change was abandoned. It may still take effect if another member has already accepted it and "+
+		return fmt.Errorf("%w. The change was abandoned, but it may still take effect if another member has already accepted it and "+
 			"that member's answer is delayed. Run `solovip member list` to see the current members", err)
 	}
 	if err != nil {
@@ -175,7 +175,8 @@ func awaited(c *cli.Context, next arbiter.Member) error {
 	}
 	if err := provision.Probe(c.Context, netip.AddrPortFrom(next.Address, cfg.Cluster.MeshPort).String(), 2*time.Second); err != nil {
 		return fmt.Errorf("nothing was changed: a cluster of two members in mode quorum needs both to be running, "+
-			"and %s does not answer. First start solovip on that host, with all members in its cluster block: %w", next.Name, err)
+			"and %s does not answer. First start solovip on that host, with all members in its cluster block. "+
+			"The error was: %w", next.Name, err)
 	}
 	return nil
 }
@@ -206,8 +207,8 @@ func leaves(s status.Snapshot, gone status.Member, next arbiter.Member) string {
 		text = fmt.Sprintf("The witness %s will no longer vote, so decisions will need a majority of the remaining %d voting members.",
 			gone.Name, len(s.Members.List)-1)
 	case gone.Witness:
-		return gone.Name + " is a witness. Without it, nodes that are cut off from each other cannot relay messages through it. Its " +
-			"etcd remains in use as long as the witness blocks list it."
+		return gone.Name + " is a witness. Once it is removed, it no longer relays messages between nodes that are cut off from " +
+			"each other. Its etcd remains in use as long as the witness blocks on the nodes list that etcd."
 	}
 	if s.Mode == arbiter.ModeQuorum.String() && next.Name == "" && len(s.Members.List) == 3 && s.Bucket == nil {
 		text += " After that, both remaining members are needed: if either one fails, no node can hold a VIP. To replace the member " +
@@ -222,9 +223,9 @@ func resetMembers(c *cli.Context) error {
 		return err
 	}
 	off := unheard(s, "")
-	whom, how := "every host that was a member", "is powered off"
+	whom, how := "every other host that was a member", "is powered off"
 	if len(off) > 0 {
-		whom = strings.Join(off, " and ") + ", and " + whom + ","
+		whom += ", including " + strings.Join(off, " and ") + ","
 	}
 	if s.Members == nil {
 		how += ", or was restarted in mode " + s.Mode + " too"
@@ -256,6 +257,6 @@ func resets(s status.Snapshot) string {
 		return " " + what + ": " + strings.Join(names, ", ") + "."
 	}
 	return "The cluster will start again with the members listed in this node's cluster block, which differ from the current members." +
-		without(s.Members.List, s.Members.File, "Removed") + without(s.Members.File, s.Members.List, "Added") + " If that " +
-		"is wrong, correct the block and run `solovip reload` first. "
+		without(s.Members.List, s.Members.File, "Removed") + without(s.Members.File, s.Members.List, "Added") + " If these members " +
+		"are wrong, correct the block and run `solovip reload` first. "
 }

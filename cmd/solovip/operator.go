@@ -237,7 +237,7 @@ func confirmMove(c *cli.Context, before status.Snapshot, question string, warnin
 	}
 	now, _ := snapshot(c) // if the daemon does not answer, the command itself says so
 	if due := warning(now); due != "" {
-		return errors.New("nothing was done, because the cluster has changed while the question was open." + due)
+		return errors.New("nothing was done, because the cluster has changed while this command was waiting for your answer." + due)
 	}
 	return nil
 }

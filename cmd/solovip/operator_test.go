@@ -148,7 +148,7 @@ func TestMemberReplaceKeepsTheRole(t *testing.T) {
 			"lb02 will hand over its VIPs, and rejoin from the address 10.0.0.14.",
 		},
 		{"replace --witness lb02 w2 10.0.0.14", "[remove lb02 add witness w2 10.0.0.14]", ""},
-		{"remove w1", "[remove w1]", "w1 is a witness. Without it, nodes that are cut off"},
+		{"remove w1", "[remove w1]", "w1 is a witness. Once it is removed, it no longer relays messages between nodes that are cut off"},
 	} {
 		t.Run(c.args, func(t *testing.T) {
 			snap := lease()

@@ -62,8 +62,8 @@ func initCommand() *cli.Command {
 				"the route to the nodes)"},
 			&cli.BoolFlag{Name: "quorum", Usage: "choose the holder by a majority vote of all hosts (mode quorum), instead of by a " +
 				"lease from this host"},
-			&cli.BoolFlag{Name: "fast", Usage: "fail over in 0.7 s (timing fast); a one-second stall of the holder then also moves the " +
-				"VIP"},
+			&cli.BoolFlag{Name: "fast", Usage: "fail over in 0.7 s (timing fast); with this flag, even a one-second stall of the " +
+				"holder moves the VIP"},
 			&cli.Uint64Flag{
 				Name: "mesh-port", Usage: "the TCP and UDP `PORT` for traffic between members, if the default port is in use",
 				DefaultText: "7946",
@@ -133,8 +133,9 @@ func newNodes(args []string) (nodes []config.Member, err error) {
 			return nil, fmt.Errorf("%s: a different node already has this name or address", text)
 		}
 		if len(nodes) > 0 && nodes[0].Addr.Unmap().Is4() != m.Addr.Unmap().Is4() {
-			return nil, fmt.Errorf("%s could not reach %s, because one has an IPv4 address and the other an IPv6 address: "+
-				"use the same family for all nodes. The VIPs may be of either family", m.Name, nodes[0].Name)
+			return nil, fmt.Errorf("%s would not be able to reach %s, because one has an IPv4 address "+
+				"and the other an IPv6 address: use the same family for all nodes. The VIPs may be of either family",
+				m.Name, nodes[0].Name)
 		}
 		nodes = append(nodes, m)
 	}

@@ -53,8 +53,8 @@ func acceptLoss(c *cli.Context, shown control.ReloadAllResult) (control.ReloadAl
 	case err != nil:
 		return shown, err
 	case !slices.EqualFunc(shown.Nodes, now.Nodes, sameLoss):
-		return shown, errors.New("the files or the VIP holders changed while you were being asked, so nothing was done: run the " +
-			"command again")
+		return shown, errors.New("the files or the VIP holders changed while this command was waiting for your answer, " +
+			"so nothing was done: run the command again")
 	}
 	return askToReloadAll(c, control.ReloadAllRequest{AcceptLoss: true})
 }

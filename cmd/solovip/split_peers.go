@@ -136,8 +136,8 @@ func (d *drill) addNeighbour(peer netip.Addr) error {
 func (d *drill) addMAC(mac net.HardwareAddr, owner string) (isCut bool) {
 	same := func(other net.HardwareAddr) bool { return slices.Equal(mac, other) }
 	if slices.ContainsFunc(d.routers, same) {
-		d.warn("%s is behind a router, so only the addresses given with --peer are blocked, not the VIPs: to cut everything, do it at "+
-			"the switch", owner)
+		d.warn("%s is behind a router, so only the addresses given with --peer are blocked, not the VIPs: to block the VIPs too, "+
+			"cut the traffic at the switch", owner)
 		return false
 	}
 	if !slices.ContainsFunc(d.cut.MACs, same) {

@@ -131,7 +131,8 @@ func (d *drill) warnOfOpenPaths() {
 		return
 	}
 	if d.nodesCut() == 0 {
-		d.warn("the mesh between the nodes stays open, because no --peer is a node of the cluster block: add one by its name")
+		d.warn("the mesh between the nodes stays open, because no --peer is a node of the cluster block: add a --peer with the " +
+			"name of a node")
 	}
 	for _, network := range d.cluster.Networks {
 		if !network.Off && !slices.ContainsFunc(d.cut.Peers, network.Prefix.Contains) {

@@ -108,8 +108,8 @@ func nodesOf(ctx context.Context, cfg *config.Config, named []string) ([]config.
 		}
 	}
 	if len(nodes) < 2 {
-		return nil, fmt.Errorf("the file does not name the other node, because it uses multicast: " +
-			"name it with --node, for example --node lb02=10.0.0.12")
+		return nil, fmt.Errorf("the file does not name the other node, because the adverts are sent by multicast: name that node " +
+			"with --node, for example --node lb02=10.0.0.12")
 	}
 	return nodes, nil
 }

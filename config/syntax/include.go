@@ -151,11 +151,12 @@ func (in inclusion) read(files []string) {
 		}
 		switch err := l.open(show(src, name), full, src.depth+1); {
 		case remedyFor(err, "") != "":
-			in.add(Error, fmt.Sprintf("include %s: %v: the rest of the configuration is not read", name, err), remedyFor(err, ""))
+			in.add(Error, fmt.Sprintf("cannot include %s: %v: the rest of the configuration is not read", name, err),
+				remedyFor(err, ""))
 			l.giveUp()
 			return
 		case err != nil:
-			in.lacks(in.strict.readable, name, fmt.Sprintf("include %s: %v", name, err), "")
+			in.lacks(in.strict.readable, name, fmt.Sprintf("cannot include %s: %v", name, err), "")
 		}
 	}
 	slices.Reverse(l.stack[bottom:]) // so that the first file is read first

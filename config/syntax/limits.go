@@ -78,7 +78,7 @@ func (l *lexer) refuseExcess(src *source, excess string) {
 	l.report.Add(Finding{
 		Pos:    Pos{File: src.name, Line: max(src.next, 1), Col: 1},
 		Text:   "the configuration has more than " + excess + ": the rest is not read",
-		Remedy: "look for a ~SEQ, a $NAME definition or an include that is repeated too often; otherwise " + divide,
+		Remedy: "look for a ~SEQ, a $NAME definition or an include that is repeated too often; if you find none, " + divide,
 	})
 	l.giveUp()
 }

@@ -194,7 +194,7 @@ func parseOnce(name string, opt Options, files map[string][]string, first *parse
 	full = cmp.Or(full, ".")
 	if err := p.open(name, full, 0); err != nil {
 		p.report.Add(Finding{
-			Pos: Pos{File: name, Line: 1, Col: 1}, Text: fmt.Sprintf("open %s: %v", name, err),
+			Pos: Pos{File: name, Line: 1, Col: 1}, Text: fmt.Sprintf("cannot open %s: %v", name, err),
 			Remedy: remedyFor(err, "specify a file that this user can read"),
 		})
 		return p

@@ -390,8 +390,8 @@ func TestInclude(t *testing.T) {
 		{"brace, includem", "includem {a,no}.inc", "[fromA]", []string{`1:10 warning: includem finds no file "no.inc"`}},
 		{"brace, includeb", "includeb {a,no}.inc", "[fromA]", []string{`1:10 error: includeb finds no file "no.inc"`}},
 		{"pattern, includea", "includea no*", "", []string{`1:10 error: includea finds no file that matches "no*"`}},
-		{"directory", "include d\nz", "[z]", []string{"1:9 warning: include d: is a directory"}},
-		{"directory, includer", "includer d\nz", "[z]", []string{"1:10 error: include d: is a directory"}},
+		{"directory", "include d\nz", "[z]", []string{"1:9 warning: cannot include d: is a directory"}},
+		{"directory, includer", "includer d\nz", "[z]", []string{"1:10 error: cannot include d: is a directory"}},
 		{
 			"itself", "include self.inc\nz", "[z]",
 			[]string{"1:9 error: include self.inc: the file includes itself, so keepalived would read it in an endless loop"},
@@ -413,7 +413,7 @@ func TestInclude(t *testing.T) {
 
 func TestMainFileMissing(t *testing.T) {
 	_, report := Parse("no.conf", options(nil))
-	want := []string{"1:1 error: open no.conf: " + fs.ErrNotExist.Error()}
+	want := []string{"1:1 error: cannot open no.conf: " + fs.ErrNotExist.Error()}
 	if diff := cmp.Diff(want, texts(report)); diff != "" {
 		t.Errorf("findings (-want +got):\n%s", diff)
 	}

@@ -24,7 +24,7 @@ func TestAsPeopleSaveAndNest(t *testing.T) {
 	for name, c := range map[string]struct{ text, want, finding string }{
 		"CR line ends":             {"! note\ra 1\rb 2\r", "[a][1] [b][2]", "warning: the lines of this file end with CR alone"},
 		"a CR in a comment":        {"a 1\n# note\rb 2\nc\n", "[a][1] [c]", "warning: this comment contains a carriage return"},
-		"UTF-16":                   {"\xff\xfea\x00\n\x00", "", "error: open /etc/k/k.conf: the file is saved as UTF-16"},
+		"UTF-16":                   {"\xff\xfea\x00\n\x00", "", "error: cannot open /etc/k/k.conf: the file is saved as UTF-16"},
 		"UTF-16 without its mark":  {strings.Repeat("a\x00\n\x00", 9), "", "saved as UTF-16"},
 		"a wide space in GBK":      {"a\xa1\xa11\n", "[a][1]", "ideographic space in GBK"},
 		"quotes in GBK":            {"a \xa1\xb0x y\xa1\xb1\n", "[a][x y]", "typographic quote in GBK"},
@@ -33,7 +33,7 @@ func TestAsPeopleSaveAndNest(t *testing.T) {
 		"a definition that begins": {two + "$B=\\\n$A \\\nc\n$B\n", "[a] [b] [c]", ""},
 		"~SEQ in a definition":     {"$A=\\\na${I} \\\nb${I}\n$B=~SEQ(I,2) $A\n$B\n", "[a1] [b1] [a2] [b2]", ""},
 		"too many lines": {strings.Repeat("\n", defaultMaxLines+1), "",
-			"error: open /etc/k/k.conf: the configuration files add up to more than 2097152 lines"},
+			"error: cannot open /etc/k/k.conf: the configuration files add up to more than 2097152 lines"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tree, report := parse(c.text)
@@ -55,9 +55,9 @@ func TestIncludesLoseNothingInSilence(t *testing.T) {
 		skips         bool
 		want, finding string
 	}{
-		"too many": {many, false, "", "error: include d/999.conf: the configuration consists of more than 4096 files"},
+		"too many": {many, false, "", "error: cannot include d/999.conf: the configuration consists of more than 4096 files"},
 		"too large": {one(strings.Repeat("a", maxTotalBytes), 0o644), false, "",
-			"error: include d/a.conf: the configuration files add up to more than 64 MiB"},
+			"error: cannot include d/a.conf: the configuration files add up to more than 64 MiB"},
 		"executable": {one("a", 0o645), false, "[a]",
 			"warning: include d/a.conf: the file is executable, so keepalived would skip it, but solovip reads it"},
 		"executable, skips": {one("a", 0o744), true, "",

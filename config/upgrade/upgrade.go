@@ -53,7 +53,8 @@ func Write(cfg *config.Config, opt Options) (string, error) {
 	}
 	w := &writer{Options: opt, cfg: cfg}
 	if w.Include != "" {
-		w.line("# solovip for %s, which is included below. Leave that file as it is, except where a comment here asks for a change.", w.File)
+		w.line("# This solovip configuration extends %s, which is included below. Leave that file as it is, except where a comment "+
+			"here asks for a change.", w.File)
 		w.line("")
 		w.line("include %s", w.File)
 		w.line("include %s", w.Include)
@@ -76,26 +77,29 @@ func (w *writer) line(format string, args ...any) { fmt.Fprintf(&w.out, format+"
 
 // head writes the remaining steps as comments, and includes the old file.
 func (w *writer) head() {
-	w.line("# solovip for %s, which is included below. Leave that file as it is, except where a comment here asks for a change.", w.File)
+	w.line("# This solovip configuration extends %s, which is included below. Leave that file as it is, except where a comment "+
+		"here asks for a change.", w.File)
 	w.line("#")
 	w.line("# 1. Put this file on each node as /etc/solovip/solovip.conf.")
 	w.line("# 2. Create a key on one node and copy it to the others: solovip keygen -o /etc/solovip/mesh.key")
 	step := 3
 	switch {
 	case w.Witness != nil && w.Quorum:
-		w.line("# 3. %s does not need %s: give it only the cluster block, and run: systemctl enable --now solovip-witness",
+		w.line("# 3. The witness %s does not need %s: put only the cluster block into its solovip.conf, and run there: systemctl "+
+			"enable --now solovip-witness",
 			w.Witness.Name, w.File)
 		step++
 	case w.Witness != nil:
 		w.line("# 3. Put certificates into /etc/solovip/tls on each host: deploy/README.md has the commands.")
-		w.line("#    %s does not need %s: give it only the cluster and witness blocks, and run: systemctl enable --now solovip-witness",
+		w.line("#    The witness %s does not need %s: put only the cluster and witness blocks into its solovip.conf, and run "+
+			"there: systemctl enable --now solovip-witness",
 			w.Witness.Name, w.File)
 		step++
 	}
 	w.line("# %d. On each host: solovip config check", step)
 	w.line("# %d. On all nodes: systemctl disable --now keepalived", step+1)
-	w.line("#    keepalived knows nothing about the cluster, and would hold the VIPs as well. While solovip is enabled, nothing starts " +
-		"keepalived.")
+	w.line("#    keepalived knows nothing about the cluster, and would hold the VIPs as well. While solovip is enabled, systemd " +
+		"does not start keepalived.")
 	w.line("#    No node holds the VIPs between this step and the next. To switch one host at a time, see docs/tasks/migrating.md.")
 	w.line("# %d. On all nodes at once: systemctl enable --now solovip; then check `solovip status`.", step+2)
 	w.line("")
@@ -109,7 +113,8 @@ func (w *writer) cluster() {
 	for _, n := range w.Nodes {
 		hint := ""
 		if strings.HasPrefix(n.Name, "node-") { // made from the address
-			hint = "    # This address has no DNS name: replace this name with the host's name, which must match its certificate"
+			hint = "    # This address has no DNS name, so the node's name is a placeholder: replace it with the host's name, " +
+				"which must match its certificate"
 		}
 		w.line("    node %s %s%s", n.Name, n.Addr, hint)
 	}
@@ -240,7 +245,7 @@ func (w *writer) guards() {
 		}
 		if isProxy(name) {
 			w.line("    # A proxy can safely run on two nodes for a moment, so it is started immediately.")
-			w.line("    # Remove may_overlap if it writes to shared storage.")
+			w.line("    # Remove may_overlap if the proxy writes to shared storage.")
 			w.line("    may_overlap")
 		}
 		w.replaced(name, claim)
@@ -256,7 +261,7 @@ func (w *writer) leftOver() {
 	for _, s := range w.cfg.Scripts {
 		if stops := w.stops(s); len(stops) > 0 && !slices.Contains(w.replaces, s.Name) {
 			w.line("")
-			w.line("# %s stops keepalived, which will no longer be running:", s.Name)
+			w.line("# %s stops keepalived, which will have no effect once solovip has replaced keepalived:", s.Name)
 			for _, l := range stops {
 				w.line("#   %s: %s", l.at, l.text)
 			}

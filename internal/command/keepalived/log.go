@@ -30,7 +30,7 @@ func (l Logging) Open() (*outlet.Outlet, error) {
 	case l.File != "":
 		fd, err := unix.Open(l.File, unix.O_WRONLY|unix.O_CREAT|unix.O_APPEND|unix.O_CLOEXEC|unix.O_NOFOLLOW, 0o600)
 		if err != nil {
-			return nil, fmt.Errorf("--log-file %s: %w", l.File, err)
+			return nil, fmt.Errorf("cannot open --log-file %s: %w", l.File, err)
 		}
 		return outlet.New(fd), nil
 	case l.Console, l.Facility == "" && os.Getenv("JOURNAL_STREAM") == outlet.Stream(os.Stderr.Fd()):

@@ -62,7 +62,8 @@ func checkFiles(cfg *config.Config, usage x509.ExtKeyUsage) []config.Finding {
 			err = fmt.Errorf("%s is not a device", dog.Device)
 		}
 		if err != nil {
-			f := checked(cfg.Fencing.Pos, fmt.Errorf("watchdog: %w", err), "load the kernel module for this machine's watchdog, or softdog")
+			f := checked(cfg.Fencing.Pos, fmt.Errorf("cannot use the watchdog: %w", err),
+				"load the kernel module for this machine's watchdog, or softdog")
 			if f.Severity = config.Warning; dog.Mode == config.WatchdogRequired {
 				f.Severity = config.Error
 				f.Text += ": the watchdog is required, so this node would never hold a VIP"
@@ -173,7 +174,8 @@ func checkCommonName(cfg *config.Config, host []netip.Addr) []config.Finding {
 	}
 	// An etcd without authentication accepts it.
 	return []config.Finding{doubted(w.Pos, fmt.Errorf("cert_file %s is for CN=%s, but this node is named %s. "+
-		"The witness will reject the certificate, unless the cluster was set up by an old release (format 1)",
+		"The witness will reject the certificate, unless the cluster was set up by an old release of solovip that used version 1 "+
+		"of the data format",
 		w.CertFile, pair.Leaf.Subject.CommonName, self.Name),
 		fmt.Sprintf("create a certificate with CN=%s or CN=%s: deploy/README.md explains how", names[0], names[1]))}
 }

@@ -66,7 +66,8 @@ func checkRouterAdverts(cfg *config.Config, vips []config.Address) []config.Find
 		}
 		return []config.Finding{{
 			Pos: a.Pos, Severity: config.Warning,
-			Text:   "dnsmasq takes its prefixes from " + a.Interface + ", and skips a VIP that has a lifetime or is deprecated",
+			Text: "dnsmasq takes its prefixes from the addresses on " + a.Interface +
+				", but skips a VIP that has a limited lifetime or is deprecated",
 			Remedy: strings.Join(steps, ", and ") + "; or add the prefix to dnsmasq's dhcp-range",
 		}}
 	}

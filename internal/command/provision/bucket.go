@@ -173,7 +173,7 @@ func (j joiner) fetch(ctx context.Context) (got enrol.Host, secrets map[string][
 	}
 	sent, _ := config.Load(j.cluster(), config.Options{FS: drafts{j.cluster(): i.Conf}})
 	if sent.Cluster == nil {
-		return got, nil, errors.New("this join token leads to an invitation without a cluster block: " + anotherTicket)
+		return got, nil, errors.New("the configuration that was fetched with this join token has no cluster block: " + anotherTicket)
 	}
 	nodes := sent.Cluster.Nodes
 	self := slices.IndexFunc(nodes, func(m config.Member) bool { return isLocal(m.Addr) })

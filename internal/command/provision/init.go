@@ -85,7 +85,8 @@ func (h Host) createWitness(ctx context.Context, opt InitOptions) error {
 		return UsageError{err}
 	}
 	blocks := opt.blocks(self)
-	conf := config.Keep([]byte("# The members of the cluster. The nodes have these blocks in cluster.conf.\n\n" + blocks))
+	conf := config.Keep([]byte("# This file lists the members of the cluster. Each node has these blocks in its " +
+		"cluster.conf.\n\n" + blocks))
 	if err := h.checkServed(drafts{h.conf(): conf}, opt.Cluster); err != nil {
 		return UsageError{err}
 	}
@@ -145,7 +146,8 @@ func localWitness(name, address string, nodes []config.Member) (self config.Memb
 	}
 	for _, n := range nodes {
 		if err == nil && (n.Addr == self.Addr || n.Name == self.Name) {
-			err = fmt.Errorf("%s is this host: run `solovip init` on a third host, or add --no-witness", n.Name)
+			err = fmt.Errorf("%s is this host, but the witness cannot also be a node: run `solovip init` on a third host, or add "+
+				"--no-witness", n.Name)
 		}
 	}
 	return self, err
@@ -194,7 +196,8 @@ func (h Host) addCluster(ctx context.Context, opt InitOptions) error {
 	if err := files.write(conf, h.conf()); err != nil {
 		return err
 	}
-	h.progress("%s is the witness of the cluster %s, too. Its members are in %s. Back up %s again.", self.Name, opt.Cluster, conf, h.Dir)
+	h.progress("%s is the witness of the cluster %s, too. That cluster's members are listed in %s. Back up %s again.",
+		self.Name, opt.Cluster, conf, h.Dir)
 	h.printTraffic(ctx, self, opt.meshPort(), site.Witness != nil)
 	if site.Witness != nil && site.Witness.Timing.Name == "fast" {
 		h.progress("The cluster inherits `timing fast` from this host's witness block, so a one-second stall of the holder moves its VIPs.")
@@ -220,7 +223,8 @@ func (d Dir) withCluster(site *config.Site, opt InitOptions) (drafts, error) {
 			"  To add a node, run `solovip invite NAME=ADDRESS`.\n"+
 			"  To add another cluster, run `solovip init --cluster NAME ...`.\n"+
 			"  To correct a name or an address before any node has joined, remove %s and run this again.\n"+
-			"  Once a node has joined, run `solovip member replace OLD NAME ADDRESS` on that node, and then `solovip invite` here",
+			"  To correct a name or an address after a node has joined, run `solovip member replace OLD NAME ADDRESS` on that "+
+			"node, and then `solovip invite` here",
 			opt.Cluster, d.conf())
 	case err == nil:
 		return nil, fmt.Errorf("%s already exists, but the witness is not serving the cluster in that file: "+
@@ -228,10 +232,12 @@ func (d Dir) withCluster(site *config.Site, opt InitOptions) (drafts, error) {
 	case opt.Quorum && site.Witness != nil:
 		return nil, errors.New("all clusters of a witness must use the same mode, and this witness uses mode lease: leave out --quorum")
 	case opt.Fast && site.Witness == nil:
-		return nil, errors.New("all clusters of a witness must use the same mode, and this witness uses mode quorum: leave out --fast")
+		return nil, errors.New("all clusters of a witness must use the same mode, and this witness uses mode quorum: leave out " +
+			"--fast, which works only in mode lease")
 	case opt.Fast && site.Witness.Timing.Name != "fast":
-		return nil, errors.New("all clusters of a witness share one witness block: leave out --fast, and add `timing fast` to that " +
-			"block on each new node after it has joined")
+		return nil, errors.New("--fast cannot be set here for only one cluster, because all clusters of a witness share one " +
+			"witness block on this host: leave out --fast, and add `timing fast` to the witness block on each new node after it " +
+			"has joined")
 	}
 	if err := checkAddressesFree(site, opt.Nodes...); err != nil {
 		return nil, err

@@ -143,7 +143,8 @@ func (j joiner) confirmMove(ctx context.Context) error {
 	if left := leftBehind(now, j.cfg); len(left) > 0 {
 		return fmt.Errorf("nothing was changed: %[1]s would stay in the current cluster with the same VIPs, so both clusters would "+
 			"hold them.\n  To move %[1]s as well, run `solovip invite NAME=ADDRESS` on the new witness.\n"+
-			"  Otherwise, first remove the VIPs from this host's configuration", strings.Join(left, " and "))
+			"  To keep %[1]s in the current cluster, first remove the VIPs from this host's configuration",
+			strings.Join(left, " and "))
 	}
 	if !j.opt.Confirm("This host belongs to a different cluster. To leave that cluster, solovip will restart and release its " +
 		"VIPs. No node can take over until all nodes have done the same. Go on?") {
@@ -261,7 +262,8 @@ func (j joiner) start(ctx context.Context, install func() error) error {
 	if others := j.inOtherCluster(ctx); !j.runs && len(others) > 0 {
 		return fmt.Errorf("nothing was started: the mesh port %d answers on %s, but that host is not reachable as a member of this "+
 			"cluster.\n  If solovip has just started on that host, run this again in a few seconds.\n"+
-			"  Otherwise it may hold a VIP for a different cluster: run this command on that host first, then again here",
+			"  If solovip has been running there for longer, that host may hold a VIP for a different cluster: run this command on "+
+			"that host first, then again here",
 			j.cfg.Cluster.MeshPort, strings.Join(others, " and "))
 	}
 	if err := j.checkTraffic(ctx); err != nil {
@@ -391,8 +393,9 @@ func (j joiner) nextSteps(now status.Snapshot, others []string) string {
 		text = "solovip is running, but will not take a VIP until it has been in contact with every member at least once."
 	case j.got.Guest || notAdmitted(now):
 		text = fmt.Sprintf("solovip is running, but this host is not a member of the cluster yet.\n"+
-			"If %s on the other nodes has guards or other blocks that are missing here, copy them and restart solovip.\n"+
-			"Then run this on any other node:\n\n  solovip member add %s %v",
+			"If %s on the other nodes has guards or other blocks that are missing here, first copy them and restart solovip.\n"+
+			"To add this host, run this on any other node:\n\n"+
+			"  solovip member add %s %v",
 			j.conf(), j.self.Name, j.self.Addr)
 		for _, name := range others {
 			text += fmt.Sprintf("\n\n%s does not answer. If this host takes its place, run this instead:\n\n  solovip member replace %s %s %v", name, name, j.self.Name, j.self.Addr)
@@ -416,8 +419,8 @@ func (j joiner) checkAdvice(s status.Snapshot) string {
 		for _, check := range c.Checks {
 			if !check.VIP && check.Result == arbiter.Fails {
 				return fmt.Sprintf("%s is running, but its check %s fails (%s).\n"+
-					"Start and enable the service.\nIf the check itself is wrong, join all nodes, correct %s on each, and run `solovip "+
-					"reload --all`.",
+					"Start and enable the service that is being checked.\nIf the check itself is wrong, join all nodes, correct %s "+
+					"on each, and run `solovip reload --all`.",
 					j.self.Name, check.Target, check.Why, j.conf())
 			}
 		}

@@ -74,7 +74,7 @@ func (j joiner) checkMeshPort(ctx context.Context) error {
 	}
 	return fmt.Errorf("nothing was changed: another program is using the mesh port %[1]d on this host; `ss -lntup sport = %[1]d` shows "+
 		"which.\n  If no node has joined yet, remove the cluster's file on the witness (if any), and run `solovip init` again with "+
-		"--mesh-port %[2]d.\n  Otherwise free the port, or set mesh_port in the cluster block of all members",
+		"--mesh-port %[2]d.\n  If a node has already joined, free the port, or set mesh_port in the cluster block of all members",
 		port, max(port, enrol.Port)+1)
 }
 

@@ -125,7 +125,7 @@ func (j joiner) besideOwnInstances() (string, error) {
 		own := instanceWith(j.cfg, vip)
 		if own.Name == "" {
 			return "", j.wrongPreset(fmt.Errorf("this host has its own instances in %s, and none of them has the VIP %v: "+
-				"add the VIP to that file on each node, move the file away, or omit --vip", file, vip))
+				"add the VIP to that file on each node, move the file away, or omit --vip from `solovip init`", file, vip))
 		}
 		peerHasPreset := offer.Peer != "" && offer.Change == preset.Unchanged
 		if peerHasPreset && own.VRID != offer.RouterID {

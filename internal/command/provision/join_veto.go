@@ -120,7 +120,8 @@ func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, unjoin
 		takes = append(takes, "`solovip take "+shellword.Quote(c.Name)+"`")
 	}
 	return j.report("Join %[1]s now, too. Until then %[2]s is in standby mode, and there is no failover.\n"+
-		"If %[1]s fails before that, make sure that it is powered off. Then run `solovip standby off` here, followed by %[3]s.",
+		"If %[1]s fails before it has joined, make sure that it is powered off, and then run `solovip standby off` here, followed "+
+		"by %[3]s.",
 		peers, j.self.Name, strings.Join(takes, " and "))
 }
 

@@ -68,8 +68,9 @@ func (h Host) Leave(ctx context.Context, node string, resign func() error) error
 	}
 	if err = errors.Join(resignErr, err); err != nil {
 		return fmt.Errorf("%w.\nsolovip is still running on this host, and keeps its keys. Run `solovip member list` to see "+
-			"whether this host is still a member.\n  If it is, fix what `solovip status` reports, and run this again.\n"+
-			"  If it is not, run %s", err, h.manualLeave())
+			"whether this host is still a member.\n"+
+			"  If it is still a member, fix what `solovip status` reports, and run this again.\n"+
+			"  If it is no longer a member, run %s", err, h.manualLeave())
 	}
 	if err := systemctl(ctx, "disable", "--now", unitname.Unit(), "solovip-renew.timer"); err != nil {
 		return err

@@ -81,8 +81,9 @@ func (h Host) checkNoMember(ctx context.Context, nodes []config.Member) error {
 	case cfg.Permits():
 		return h.checkKeepsGuarantee()
 	case !cfg.Cluster.Veto:
-		return fmt.Errorf("nothing was changed: this host is already in a pair without a witness. To accept the risk of split "+
-			"brain in such a pair, add `mode veto` to the cluster block in %s on both nodes, and run `solovip reload --all`",
+		return fmt.Errorf("nothing was changed: this host is already in a pair without a witness, so `solovip init` is not needed. "+
+			"To accept the risk of split brain in such a pair, "+
+			"add `mode veto` to the cluster block in %s on both nodes, and run `solovip reload --all`",
 			cfg.Cluster.Pos.File)
 	case now.Node == "":
 		return nil

@@ -32,7 +32,7 @@ func (h Host) invitePeer(ctx context.Context, c *config.Cluster) error {
 	now, err := h.nodeStatus(ctx)
 	if err != nil && hasSystemd() {
 		return errors.New("solovip is not responding on this host, so this node could not take over while the other node joins: " +
-			"run `systemctl enable --now solovip`, or `solovip init --no-witness` again")
+			"run `systemctl enable --now solovip`, or run `solovip init --no-witness` again")
 	}
 	if reachable(now, peer.Name) {
 		return fmt.Errorf("%s has already joined this pair, so nobody is left to invite", peer.Name)

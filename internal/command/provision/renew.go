@@ -260,7 +260,7 @@ func rotateKey(cluster *config.Cluster, now time.Time, begin bool, wait time.Dur
 	}
 	again := ""
 	if wanted && keys.Turning() {
-		again = ". A second change will follow, because --mesh-key was given while this one was in progress"
+		again = ". A second change will follow, because --mesh-key was given while the first change was in progress"
 	}
 	if len(missing) > 0 {
 		message = "the mesh key has not been changed yet. The change continues automatically once the current key has been " +

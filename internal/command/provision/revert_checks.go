@@ -50,7 +50,7 @@ func (r reverter) checkConfig(ctx context.Context) error {
 	lost := lacking(r.cfg, r.keepalived)
 	switch {
 	case len(r.cfg.Instances) == 0 && len(r.cfg.Virtual.Servers) == 0:
-		return fmt.Errorf("%s has no VIP and no virtual server: run this as root on a node", r.conf())
+		return fmt.Errorf("%s has no VIP and no virtual server, or cannot be read: run this as root on a node", r.conf())
 	case len(lost) > 0:
 		return fmt.Errorf("solovip serves %s, but keepalived would not, because %s does not define it. Add it to that file, "+
 			"or specify keepalived's file with --config",

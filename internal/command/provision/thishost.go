@@ -30,7 +30,8 @@ func (h Host) warnOfLease(addr netip.Addr) {
 		length, bits := a.Mask.Size()
 		fromRouter := addr.Is6() && length < bits // SLAAC gives the host the same address each time
 		if a.IP.Equal(addr.AsSlice()) && a.Flags&unix.IFA_F_PERMANENT == 0 && !fromRouter {
-			h.progress("Warning: %v is a DHCP lease. The members of a cluster identify each other by address, so it must not change.\n"+
+			h.progress("Warning: %v is a DHCP lease. The members of a cluster identify each other by address, so this address must "+
+				"not change.\n"+
 				"Reserve it for this host on the DHCP server, or configure it statically.", addr)
 			return
 		}

@@ -40,7 +40,8 @@ func withAllTraffic(ctx context.Context, server netip.AddrPort, err error) error
 		return err
 	}
 	witness := firewall.Advice("the witness's host", firewall.ToWitness(usualMeshPort, true), firewall.Usual())
-	return fmt.Errorf("%w\n\nNothing was changed. A cluster with a witness and the usual ports needs all of this:\n\n%s\n%s",
+	return fmt.Errorf("%w\n\nNothing was changed. A cluster with a witness and the usual ports needs all of this traffic to be "+
+		"allowed:\n\n%s\n%s",
 		err, witness, strings.TrimSpace(balancersAdvice(usualMeshPort)))
 }
 
@@ -192,7 +193,7 @@ func (j joiner) testPeer(ctx context.Context, peer config.Member) []blockage {
 	}
 	b := j.meshBlockage(peer, firewall.TCP)
 	if j.got.Guest || !answersOnLink(ctx, interfaceOf(j.self.Addr), peer.Addr) { // a guest may have come to replace it
-		b.text += ", unless that host is powered off or does not have the address " + peer.Addr.String()
+		b.text += " (perhaps only because that host is powered off or does not have the address " + peer.Addr.String() + ")"
 		b.fatal = false
 	}
 	return []blockage{b}

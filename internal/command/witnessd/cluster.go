@@ -71,7 +71,8 @@ func planCluster(cfg *config.Config, host []netip.Addr, recordsID idSource) (*cl
 	switch {
 	case !ok:
 		return nil, refuse(cfg.Cluster.Pos,
-			"no witness of cluster %s has an address of this host (%s): add this host to the cluster block as a witness, "+
+			"this host is not a witness of cluster %s, because no witness line has one of this host's addresses (%s): add this "+
+				"host to the cluster block as a witness, "+
 				"or configure the witness's address on this host",
 			cfg.Cluster.Name, settings.AddressList(host))
 	case !isWitness:
@@ -80,7 +81,7 @@ func planCluster(cfg *config.Config, host []netip.Addr, recordsID idSource) (*cl
 	}
 	id, err := recordsID(cfg.Cluster)
 	if err != nil {
-		return nil, refuse(cfg.Cluster.Pos, "cluster %s: %w", cfg.Cluster.Name, err)
+		return nil, refuse(cfg.Cluster.Pos, "cannot serve cluster %s: %w", cfg.Cluster.Name, err)
 	}
 	timing, err := settings.Timing(cfg)
 	return &cluster{

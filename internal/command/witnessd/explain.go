@@ -37,7 +37,7 @@ func (s *site) explain(ctx context.Context, cluster, id, claim string) (status.S
 		}
 		failures = append(failures, err.Error())
 	}
-	why := cmp.Or(strings.Join(failures, "; "), "no node that has this resource group is reachable")
+	why := cmp.Or(strings.Join(failures, "; "), "none of the nodes on which this resource group is configured is reachable")
 	return status.Snapshot{}, fmt.Errorf("the witness could not get details about %q from any node (%s): "+
 		"`solovip status` shows the nodes' last reports",
 		claim, why)

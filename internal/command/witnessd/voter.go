@@ -202,6 +202,7 @@ func (v *voter) storeTried(err error) {
 	case err == nil && v.disk.Swap(nil) != nil:
 		v.log.Info("the witness's state can be stored again")
 	case err != nil && v.disk.Swap(new(err.Error())) == nil:
-		v.log.Error("the witness's state cannot be stored: it does not vote until it can. Free the disk, or repair the state directory", "err", err)
+		v.log.Error("the witness's state cannot be stored: the witness does not vote until this is fixed. Free some disk space, "+
+			"or repair the state directory", "err", err)
 	}
 }

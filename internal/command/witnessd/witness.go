@@ -248,7 +248,8 @@ func (s *site) apply(next *config.Site) {
 		}
 		c := p.wanted[key]
 		if err := s.start(c); err != nil {
-			p.problems = append(p.problems, fmt.Sprintf("%v: cluster %s: %v", c.config.Cluster.Pos, c.config.Cluster.Name, err))
+			p.problems = append(p.problems, fmt.Sprintf("%v: cannot serve cluster %s: %v",
+				c.config.Cluster.Pos, c.config.Cluster.Name, err))
 			continue
 		}
 		now[key] = c
