@@ -312,7 +312,7 @@ func decidePermission(in Input) Verdict {
 		return Verdict{
 			Do: Consult, Code: ReasonUnanswered,
 			Why: "waiting for ARP answers for the VIP, because " +
-				in.Outside + " takes no part in this cluster, and may hold the VIP",
+				in.Outside + " may be using the VIP: it is listed as a member, but has not joined this cluster",
 		}
 	}
 	switch wary := in.Unmet != "" && !in.Vouched; {
@@ -320,8 +320,8 @@ func decidePermission(in Input) Verdict {
 		return Verdict{Peer: in.Lease.Holder, Code: ReasonHeld, Why: waiting(in)}
 	case wary && in.Unclaimed == No:
 		return Verdict{Manual: true, Code: ReasonManual, Why: fmt.Sprintf("%s, and %s has been unreachable since this node "+
-			"started: restore the connection; if the host that answers is not a member, "+
-			"remove the VIP from it", in.ARPFrom, in.Unmet)}
+			"started: restore the connection to %[2]s; if the host that answers for the VIP is not a member, "+
+			"remove the VIP from that host", in.ARPFrom, in.Unmet)}
 	case wary && in.Unclaimed == Unknown && permitted:
 		v := Verdict{Do: Consult, Code: ReasonUnanswered, Why: "waiting for ARP answers for the VIP, because " +
 			in.Unmet + " has been unreachable since this node started"}
@@ -339,8 +339,9 @@ func decidePermission(in Input) Verdict {
 
 // outside says why a member that takes no part in this cluster seems to hold the claim.
 func (in Input) outside() string {
-	return fmt.Sprintf("%s. That host is %s, which takes no part in this cluster and may hold the VIP in a different cluster: "+
-		"run `solovip join` on %[2]s; if %[2]s is permanently powered off: `solovip member remove %[2]s`", in.ARPFrom, in.Outside)
+	return fmt.Sprintf("%s. That host is %s, which is listed as a member but has not joined this cluster, "+
+		"and may hold the VIP for a different cluster. To keep %[2]s as a member, run `solovip join` on it. To retire it instead, "+
+		"power it off permanently, then run `solovip member remove %[2]s`", in.ARPFrom, in.Outside)
 }
 
 // hears reports whether the node has said lately whether it holds the claim.

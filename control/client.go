@@ -195,12 +195,12 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (io.Re
 	var sent bytes.Buffer
 	if body != nil {
 		if err := json.NewEncoder(&sent).Encode(body); err != nil {
-			return nil, fmt.Errorf("make request: %w", err)
+			return nil, fmt.Errorf("cannot make the request: %w", err)
 		}
 	}
 	req, err := http.NewRequestWithContext(ctx, method, "http://solovip"+path, &sent)
 	if err != nil {
-		return nil, fmt.Errorf("make request: %w", err)
+		return nil, fmt.Errorf("cannot make the request: %w", err)
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {

@@ -76,7 +76,7 @@ type Agreement struct {
 func command[C any](w http.ResponseWriter, r *http.Request, do func(context.Context, C) (string, error)) {
 	var c C
 	if err := readCommand(r.Body, &c); err != nil {
-		refuse(w, http.StatusBadRequest, "read command: "+err.Error())
+		refuse(w, http.StatusBadRequest, "cannot read the command: "+err.Error())
 		return
 	}
 	ctx, cancel := context.WithTimeoutCause(r.Context(), answerWithin, fmt.Errorf("the command timed out after %v", answerWithin))
@@ -174,7 +174,7 @@ func (c *Client) command(ctx context.Context, path string, body any) (string, er
 	defer answer.Close()
 	var agreed Agreement
 	if err := json.NewDecoder(io.LimitReader(answer, maxCommandBytes)).Decode(&agreed); err != nil {
-		return "", fmt.Errorf("read the daemon's answer: %w", err)
+		return "", fmt.Errorf("cannot read the daemon's answer: %w", err)
 	}
 	return agreed.Text, nil
 }

@@ -40,7 +40,8 @@ func Listen(runDir string) (net.Listener, error) {
 		return nil, err
 	}
 	if err := os.MkdirAll(runDir, 0o755); err != nil {
-		return nil, fmt.Errorf("create run directory: %w; run this as root, or choose a different directory with --run-dir", err)
+		return nil, fmt.Errorf("cannot create run directory: %w; "+
+			"run this as root, or choose a different directory with --run-dir", err)
 	}
 	lock, err := lockDir(runDir)
 	if err != nil {
@@ -119,12 +120,12 @@ func listen(path string) (net.Listener, error) {
 		err = os.Remove(path)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("remove the socket of a dead daemon: %w", err)
+		return nil, fmt.Errorf("cannot remove the socket of a dead daemon: %w", err)
 	}
 	lc := net.ListenConfig{Control: ownerOnly}
 	l, err := lc.Listen(context.Background(), "unix", path)
 	if err != nil {
-		return nil, fmt.Errorf("listen for control requests: %w", err)
+		return nil, fmt.Errorf("cannot listen for control requests: %w", err)
 	}
 	_ = share(path, readers) // without it only the owner may read
 	return l, nil

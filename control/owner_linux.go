@@ -33,12 +33,12 @@ func lockDir(runDir string) (*os.File, error) {
 	path := filepath.Join(runDir, lockFile)
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		if _, err := durable.SetAside(path); err != nil { // nobody can have locked it
-			return nil, fmt.Errorf("lock run directory: %w", err)
+			return nil, fmt.Errorf("cannot lock run directory: %w", err)
 		}
 	}
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("lock run directory: %w; run this as root, or choose a different directory with --run-dir", err)
+		return nil, fmt.Errorf("cannot lock run directory: %w; run this as root, or choose a different directory with --run-dir", err)
 	}
 	if err := takeLock(f, runDir); err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -48,7 +48,7 @@ func lockDir(runDir string) (*os.File, error) {
 		_, err = f.WriteAt(fmt.Appendln(nil, os.Getpid()), 0)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("lock run directory %s: %w", runDir, err), f.Close())
+		return nil, errors.Join(fmt.Errorf("cannot lock run directory %s: %w", runDir, err), f.Close())
 	}
 	return f, nil
 }
@@ -63,7 +63,7 @@ func takeLock(f *os.File, runDir string) error {
 		case err == nil:
 			return nil
 		case !errors.Is(err, unix.EAGAIN):
-			return fmt.Errorf("lock run directory %s: %w", runDir, err)
+			return fmt.Errorf("cannot lock run directory %s: %w", runDir, err)
 		}
 		pid, err := readPID(f)
 		if err == nil && errors.Is(unix.Kill(pid, 0), unix.ESRCH) && time.Now().Before(late) {
@@ -98,13 +98,13 @@ func Owner(runDir string) (pid int, err error) {
 	defer f.Close()
 	lock := wholeFile()
 	if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, lock); err != nil {
-		return 0, fmt.Errorf("check the lock on run directory %s: %w", runDir, err)
+		return 0, fmt.Errorf("cannot check the lock on run directory %s: %w", runDir, err)
 	}
 	if lock.Type == unix.F_UNLCK {
 		return 0, fmt.Errorf("%w: no solovip is running with run directory %s", ErrUnreachable, runDir)
 	}
 	if pid, err = readPID(f); err != nil {
-		return 0, fmt.Errorf("read the lock file in run directory %s: %w", runDir, err)
+		return 0, fmt.Errorf("cannot read the lock file in run directory %s: %w", runDir, err)
 	}
 	return pid, nil
 }

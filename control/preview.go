@@ -28,12 +28,12 @@ func (s *Server) previewRoute() Route {
 		Body: struct{}{}, Answer: ReloadPreview{},
 		handler: offered(s.PreviewReload != nil, func(w http.ResponseWriter, r *http.Request) {
 			if err := readCommand(r.Body, &struct{}{}); err != nil {
-				refuse(w, http.StatusBadRequest, "read command: "+err.Error())
+				refuse(w, http.StatusBadRequest, "cannot read the command: "+err.Error())
 				return
 			}
 			preview, err := s.PreviewReload(r.Context())
 			if err != nil {
-				refuse(w, http.StatusConflict, "check the configuration: "+err.Error())
+				refuse(w, http.StatusConflict, "cannot check the configuration: "+err.Error())
 				return
 			}
 			reply(w, http.StatusOK, preview)

@@ -47,7 +47,7 @@ func (s *Server) reloadAllRoute() Route {
 		handler: offered(s.ReloadAll != nil, func(w http.ResponseWriter, r *http.Request) {
 			var request ReloadAllRequest
 			if err := readCommand(r.Body, &request); err != nil {
-				refuse(w, http.StatusBadRequest, "read command: "+err.Error())
+				refuse(w, http.StatusBadRequest, "cannot read the command: "+err.Error())
 				return
 			}
 			result, err := s.ReloadAll(r.Context(), request)

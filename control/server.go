@@ -105,10 +105,10 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	stop := context.AfterFunc(ctx, func() { closed <- shut(ctx, srv) })
 	err := srv.Serve(fair.Limit(known{l}, maxConns))
 	if stop() { // ctx has not ended: the listener has failed
-		return errors.Join(fmt.Errorf("serve control requests: %w", err), srv.Close())
+		return errors.Join(fmt.Errorf("cannot serve control requests: %w", err), srv.Close())
 	}
 	if err := <-closed; err != nil {
-		return fmt.Errorf("close control socket: %w", err)
+		return fmt.Errorf("cannot close the control socket: %w", err)
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func reply(w http.ResponseWriter, status int, v any) {
 func write(w http.ResponseWriter, b []byte) error {
 	rc := http.NewResponseController(w)
 	if err := rc.SetWriteDeadline(time.Now().Add(writeWithin)); err != nil {
-		return fmt.Errorf("set write deadline: %w", err)
+		return fmt.Errorf("cannot set the write deadline: %w", err)
 	}
 	if _, err := w.Write(b); err != nil {
 		return err

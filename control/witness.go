@@ -129,7 +129,10 @@ func (s WitnessSnapshot) Sum() status.Judgement {
 	all := s.Own()
 	for _, c := range s.Clusters {
 		if c.Trouble != "" {
-			all = append(all, health.Problem{Kind: health.Witness, Level: health.Degraded, Text: "cluster " + c.Name + " has no witness (" + c.Trouble + ")", Next: "journalctl -u solovip-witness"})
+			all = append(all, health.Problem{
+				Kind: health.Witness, Level: health.Degraded, Next: "journalctl -u solovip-witness",
+				Text: "this witness cannot take part in cluster " + c.Name + " (" + c.Trouble + ")",
+			})
 		}
 		for _, p := range slices.Concat(c.Problems, c.Warnings) {
 			if len(s.Clusters) > 1 {

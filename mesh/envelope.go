@@ -96,7 +96,7 @@ func newSeal(cluster string, keys Keys) (*seal, error) {
 func idOf(cluster string, keys Keys) (id meshID, err error) {
 	derived, err := hkdf.Key(sha256.New, keys.First, nil, "solovip mesh id of "+cluster, len(id))
 	if err != nil {
-		return id, fmt.Errorf("mesh key: %w", err)
+		return id, fmt.Errorf("cannot use the mesh key: %w", err)
 	}
 	copy(id[:], derived)
 	return id, nil
@@ -118,15 +118,15 @@ func (s *seal) use(keys Keys) error {
 		}
 		own, err := hkdf.Key(sha256.New, key, nil, "solovip mesh traffic of "+s.cluster, len(key))
 		if err != nil {
-			return fmt.Errorf("mesh key: %w", err)
+			return fmt.Errorf("cannot use the mesh key: %w", err)
 		}
 		block, err := aes.NewCipher(own)
 		if err != nil {
-			return fmt.Errorf("mesh key: %w", err)
+			return fmt.Errorf("cannot use the mesh key: %w", err)
 		}
 		aead, err := cipher.NewGCMWithRandomNonce(block)
 		if err != nil {
-			return fmt.Errorf("mesh key: %w", err)
+			return fmt.Errorf("cannot use the mesh key: %w", err)
 		}
 		next.all = append(next.all, aead)
 	}

@@ -40,7 +40,7 @@ func OneKey(key []byte) Keys { return Keys{Seal: key, First: key} }
 func NewKey(random io.Reader) ([]byte, error) {
 	key := make([]byte, keyBytes)
 	if _, err := io.ReadFull(random, key); err != nil {
-		return nil, fmt.Errorf("generate a mesh key: %w", err)
+		return nil, fmt.Errorf("cannot generate a mesh key: %w", err)
 	}
 	return key, nil
 }
@@ -91,7 +91,7 @@ const (
 // Text returns the text of the key file.
 func (k Keys) Text() []byte {
 	var b bytes.Buffer
-	b.WriteString("# solovip mesh key: the same on all members of the cluster, and secret\n")
+	b.WriteString("# solovip mesh key: keep this file secret, and use the same file on all members of the cluster\n")
 	line := func(word string, key []byte) {
 		if key != nil {
 			fmt.Fprintln(&b, strings.TrimSpace(word+" "+base64.StdEncoding.EncodeToString(key)))
@@ -118,7 +118,7 @@ func WriteKey(path string, key []byte) (err error) {
 			"key; to replace the key, remove the file first", path)
 	}
 	if err != nil {
-		return fmt.Errorf("create mesh key file: %w", err)
+		return fmt.Errorf("cannot create mesh key file: %w", err)
 	}
 	defer func() {
 		err = errors.Join(err, f.Close())
@@ -131,7 +131,7 @@ func WriteKey(path string, key []byte) (err error) {
 		err = f.Sync()
 	}
 	if err != nil {
-		return fmt.Errorf("write mesh key file %s: %w", path, err)
+		return fmt.Errorf("cannot write mesh key file %s: %w", path, err)
 	}
 	return nil
 }
@@ -142,16 +142,16 @@ func LoadKeys(path string) (Keys, error) {
 	// Without O_NONBLOCK opening a named pipe would block for ever.
 	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Keys{}, fmt.Errorf("read mesh key: %w; copy the file from another member, or run 'solovip join' with a join token; "+
-			"for a new cluster, create a key with 'solovip keygen'", err)
+		return Keys{}, fmt.Errorf("cannot read mesh key: %w; copy the file from another member, "+
+			"or run 'solovip join' with a join token; for a new cluster, create a key with 'solovip keygen'", err)
 	}
 	if err != nil {
-		return Keys{}, fmt.Errorf("read mesh key: %w", err)
+		return Keys{}, fmt.Errorf("cannot read mesh key: %w", err)
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return Keys{}, fmt.Errorf("read mesh key: %w", err)
+		return Keys{}, fmt.Errorf("cannot read mesh key: %w", err)
 	}
 	if !info.Mode().IsRegular() {
 		return Keys{}, fmt.Errorf("mesh key file %s is not a regular file", path)
@@ -162,14 +162,14 @@ func LoadKeys(path string) (Keys, error) {
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxKeyFile))
 	if err != nil {
-		return Keys{}, fmt.Errorf("read mesh key: %w", err)
+		return Keys{}, fmt.Errorf("cannot read mesh key: %w", err)
 	}
 	keys, err := ParseKeys(text)
 	if format.Refused(err) {
-		return Keys{}, fmt.Errorf("mesh key file %s: %w", path, err)
+		return Keys{}, fmt.Errorf("cannot use mesh key file %s: %w", path, err)
 	}
 	if err != nil {
-		return Keys{}, fmt.Errorf("mesh key file %s: %w; copy the file from another member; for a new cluster, "+
+		return Keys{}, fmt.Errorf("cannot use mesh key file %s: %w; copy the file from another member; for a new cluster, "+
 			"create a key with 'solovip keygen'", path, err)
 	}
 	return keys, nil

@@ -183,7 +183,7 @@ func (c *Config) complete() error {
 	}
 	c.Bind = netip.AddrPortFrom(c.Bind.Addr().Unmap(), c.Bind.Port())
 	if err := checkAddr(c.Bind.Addr()); err != nil {
-		return fmt.Errorf("own address: %w", err)
+		return fmt.Errorf("cannot use this member's own address: %w", err)
 	}
 	if c.Bind.Port() == 0 {
 		return errors.New("the port to listen on (mesh_port) is not set")
@@ -237,7 +237,7 @@ func (m *Mesh) Publish(r arbiter.Report) error {
 		}
 	}
 	if err := checkReport(next.Report); err != nil {
-		return fmt.Errorf("publish: %w", err)
+		return fmt.Errorf("cannot publish this member's status report: %w", err)
 	}
 	isNewList := false
 	if same {

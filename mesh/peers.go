@@ -85,7 +85,7 @@ func (c *Config) checkPeers(peers []Peer) ([]Peer, error) {
 		p := &peers[i]
 		p.Addr = p.Addr.Unmap()
 		if err := errors.Join(checkText("peer", p.Name, maxName), checkAddr(p.Addr)); err != nil {
-			return nil, fmt.Errorf("peer %q: %w", p.Name, err)
+			return nil, fmt.Errorf("cannot use peer %q: %w", p.Name, err)
 		}
 		if names[p.Name] || addrs[p.Addr] {
 			return nil, fmt.Errorf("peer %s (%s) has the same name or address as another member", p.Name, p.Addr)

@@ -67,7 +67,7 @@ type Port struct {
 func NewPort(bind netip.AddrPort, log *slog.Logger) (*Port, error) {
 	bind = netip.AddrPortFrom(bind.Addr().Unmap(), bind.Port())
 	if err := checkAddr(bind.Addr()); err != nil {
-		return nil, fmt.Errorf("mesh port: own address: %w", err)
+		return nil, fmt.Errorf("cannot use this host's own address for the mesh port: %w", err)
 	}
 	if bind.Port() == 0 {
 		return nil, errors.New("the port to listen on (mesh_port) is not set")

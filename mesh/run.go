@@ -72,7 +72,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	all.Go(func() { m.readLoop(late) }) // memberlist expects its packets to be read from the start
 	list, err := memberlist.Create(m.tuned())
 	if err != nil {
-		return errors.Join(fmt.Errorf("mesh: start memberlist: %w", err), m.members.Shutdown())
+		return errors.Join(fmt.Errorf("mesh: cannot start memberlist: %w", err), m.members.Shutdown())
 	}
 	m.carrier.Store(list)
 	m.start(list)

@@ -58,7 +58,7 @@ func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 func (t *transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("send a mesh packet to %q: %w", addr, err)
+		return time.Time{}, fmt.Errorf("cannot send a mesh packet to %q: %w", addr, err)
 	}
 	if p := t.mesh.peerAt(to.Addr()); p != nil {
 		err = t.mesh.write(p, gossip, b)
@@ -76,11 +76,11 @@ func (t *transport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time
 func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		return nil, fmt.Errorf("open a mesh connection to %q: %w", addr, err)
+		return nil, fmt.Errorf("cannot open a mesh connection to %q: %w", addr, err)
 	}
 	p := t.mesh.peerAt(to.Addr())
 	if p == nil {
-		return nil, fmt.Errorf("open a mesh connection to %s: no configured member has this address", addr)
+		return nil, fmt.Errorf("cannot open a mesh connection to %s: no configured member has this address", addr)
 	}
 	conn, err := t.mesh.port.dial(t.ctx, p.to, timeout)
 	if err != nil {

@@ -146,7 +146,7 @@ func appendJSON(k kind, v any) []byte {
 // names in it belong to members.
 func parse(b []byte) (message, error) {
 	if len(b) == 0 {
-		return message{}, errors.New("empty message")
+		return message{}, errors.New("the mesh message is empty")
 	}
 	if len(b) > maxMessage {
 		return message{}, errTooLong
@@ -162,7 +162,7 @@ func parse(b []byte) (message, error) {
 		return message{}, errUnknown
 	}
 	if err := json.Unmarshal(b[1:], &m); err != nil {
-		return message{}, fmt.Errorf("decode message: %w", err)
+		return message{}, fmt.Errorf("cannot decode the mesh message: %w", err)
 	}
 	if err := m.check(); err != nil {
 		return message{}, err
@@ -256,7 +256,7 @@ func checkMembers(m *arbiter.Members) error {
 	}
 	for _, o := range m.List {
 		if err := errors.Join(checkText("member", o.Name, maxName), checkAddr(o.Address)); err != nil {
-			return fmt.Errorf("list of members: %w", err)
+			return fmt.Errorf("the list of members is invalid: %w", err)
 		}
 	}
 	for _, name := range m.Former {
@@ -298,7 +298,7 @@ func checkReport(r arbiter.Report) error {
 	for _, c := range r.Claims {
 		const stopLimit = "time limit for stopping guarded services"
 		if err := errors.Join(checkText("resource group", c.Claim, maxText), checkSpan(stopLimit, c.GuardLimit)); err != nil {
-			return fmt.Errorf("report of %s: %w", r.Node, err)
+			return fmt.Errorf("the status report of %s is invalid: %w", r.Node, err)
 		}
 		for _, s := range []string{c.State, c.Address} {
 			if len(s) > maxText || !utf8.ValidString(s) {

@@ -228,8 +228,8 @@ func TestWhy(t *testing.T) {
 	for _, c := range []struct{ name, scene, want string }{
 		{
 			"this node was removed", "node mode=lease peers=n2\n" + holderScene + "\nlist n2\nrun 2s",
-			"VI_1: no node is known to hold the VIP, but the other members do not communicate with this node, " +
-				"so it cannot tell whether one of them does",
+			"VI_1: no node is known to hold the VIP, but the other members ignore this node, " +
+				"so it cannot tell whether one of them holds the VIP",
 		},
 		{
 			"the other balancer has not joined, and holds", "node mode=lease peers=n2\nadvert n2 50\nstation n2\nstart\nrun 10s",
@@ -245,7 +245,7 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"the other balancer has not joined", "node mode=lease peers=n2\nstart\nrun 10s",
-			"n2 has never taken part in this cluster, so nobody would take over from n1",
+			"n2 is configured but has never joined, so nobody would take over from n1",
 		},
 		{
 			"this member's file has lost its cluster block", "node mode=vrrp agreed=lease peers=n2\nstart\nadvert n2 200\nrun 3s",
@@ -342,7 +342,7 @@ func TestWhy(t *testing.T) {
 		},
 		{
 			"this node hears the witness in the mesh, and gets no answer of its etcd", "node mode=lease peers=n2 witnesses=w1\n" + holderScene + "\npeer w1\nwitness down\nrun 3s",
-			"n1 gets no answer from the etcd of the witness, though the host w1 is up, so it could not take over if the holder failed",
+			"n1 gets no answer from the etcd of the witness, though the host w1 is up, so a failover to n1 would not work",
 		},
 		{
 			"the services of this spare failed a while ago", "node mode=lease peers=n2 guarded tries=1\nstart\npeer n2\nrun 5s\nfail start exit status 1\nended\nrun 1s\n" +
@@ -538,7 +538,8 @@ func TestEveryProblemIsNamed(t *testing.T) {
 
 // TestNeedsNamesWhatHelps: if two commands are named, people try the first one first.
 func TestNeedsNamesWhatHelps(t *testing.T) {
-	const want = "only if n2 is powered off: `solovip take VI_1`, which also clears the fencing. Otherwise this node waits for a " +
+	const want = "only if n2 is powered off: `solovip take VI_1`, which also clears the fencing. " +
+		"Without a forced takeover, this node waits for a " +
 		"new permission"
 	got := sceneClaim(t, "node mode=lease peers=n2\n"+holderScene+"\nwitness down\npeer n2 silent\nrun 4s")
 	if got.Fenced == nil || !strings.HasPrefix(got.Needs, want) {
@@ -604,7 +605,7 @@ func TestGivenAwayByAnOperator(t *testing.T) {
 
 // TestNeedsNamesWhoHasNotJoined: a balancer that has never joined answers for the address, so waiting does not help.
 func TestNeedsNamesWhoHasNotJoined(t *testing.T) {
-	const want = "n2 answers ARP for 10.0.0.100. That host is n2, which takes no part in this cluster"
+	const want = "n2 answers ARP for 10.0.0.100. That host is n2, which is listed as a member but has not joined this cluster"
 	if got := sceneClaim(t, "node mode=lease peers=n2\nstation n2\nstart\nrun 10s"); !strings.HasPrefix(got.Needs, want) {
 		t.Errorf("needs %q, want %q...", got.Needs, want)
 	}

@@ -285,7 +285,7 @@ func (l *lease) Evidence(now time.Time, _ arbiter.By) []fencing.Evidence {
 	case arbiter.LeaseFree:
 		says = "no node holds the VIP"
 	case arbiter.LeaseWaiting:
-		says = "the VIP may be held by a node that is not known yet"
+		says = "no holder is known, but it is too early to rule out that another node holds the VIP"
 		if r.Holder != "" {
 			says = fmt.Sprintf("%s holds the VIP with fencing token %d", r.Holder, r.Token)
 		}
@@ -293,7 +293,7 @@ func (l *lease) Evidence(now time.Time, _ arbiter.By) []fencing.Evidence {
 	}
 	if l.source.silent(now) {
 		if says != "" {
-			says = "; before that " + says
+			says = "; according to its last answer, " + says
 		}
 		if err != nil {
 			says = " (" + err.Error() + ")" + says

@@ -197,8 +197,8 @@ func (k *Keeper) founding(now time.Time) string {
 	}
 	return fmt.Sprintf("this node is starting for the first time, and takes no VIP until all members are reachable and have the "+
 		"same cluster block; missing: %s. To join an existing cluster, run `solovip member add` on one of its nodes ("+
-		"`solovip member replace` if it lists this name with a different address). If a member is permanently gone, "+
-		"remove it from the cluster block and reload",
+		"or `solovip member replace`, if that cluster lists this node's name with a different address). "+
+		"If a member is permanently gone, remove it from the cluster block and reload",
 		strings.Join(k.roll.Unfounded(now), ", "))
 }
 

@@ -138,7 +138,8 @@ func TestTheEvidenceOfTheSources(t *testing.T) {
 		{"its own vote", quorumPair, do(up, votedForPeer), arbiter.Bond{Node: "n2"}.String()},
 		{"a lease has replaced the votes", leasePair, do(up, holds, pass(second)), "<not enough"},
 		{"the peer's lease", leasePair, do(up, peerLeases), "<n2 holds the VIP"},
-		{"a silent witness", leasePair, do(up, leases, losesEtcd), "silent (" + errEtcd.Error() + "); before that this node holds"},
+		{"a silent witness", leasePair, do(up, leases, losesEtcd), "silent (" + errEtcd.Error() +
+			"); according to its last answer, this node holds"},
 		{"an idle bucket", bucketPair, paired, idle},
 		{"a bucket that has lied", bucketPair, do(paired, storeLies), errLies.Error()},
 		{"its own write", bucketPair, do(alone, takeUnderWay, lands), "this node holds"},

@@ -42,8 +42,9 @@ func (r *Roll) exclusionReason() arbiter.Reason {
 	case membership.WrongAddress:
 		listed, _ := mine.Member(r.name)
 		text := fmt.Sprintf("the cluster knows this node under a different address (%v). If that address is correct, put it into "+
-			"the cluster block here and restart solovip. Otherwise, run `solovip member replace %s %s %v` on another node. If that "+
-			"node reports the same problem or is unreachable, stop solovip on all other members and run `solovip member reset` here",
+			"the cluster block here and restart solovip. If that address is wrong, run `solovip member replace %s %s %v` on "+
+			"another node. If the other node reports the same problem or is unreachable, stop solovip on all other members and "+
+			"run `solovip member reset` here",
 			listed.Address, r.name, r.name, address)
 		return arbiter.Because(arbiter.ReasonManual, text)
 	case membership.FilesDiffer:
@@ -146,7 +147,8 @@ func delayReason(d membership.Delay) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonOther, "until the permissions granted under the previous list of members have expired")
 	case membership.AwaitsFormerNode:
 		text := fmt.Sprintf("until a node from the previous list of members uses the current list (%v). Start one of these nodes "+
-			"(%s) at its listed address. If you cannot, stop solovip on all other members and run `solovip member reset` here",
+			"(%s) at its listed address. If you cannot start any of them, stop solovip on all other members and run "+
+			"`solovip member reset` here",
 			d.List, strings.Join(d.List.Former, ", "))
 		return arbiter.Because(arbiter.ReasonManual, text)
 	}

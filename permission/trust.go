@@ -200,7 +200,8 @@ const NotByWitness = "not taken by the witness"
 // warnElsewhere tells the operator once that this node keeps the claim from being taken by a lease; empty: none does.
 func (l *lease) warnElsewhere(node string) {
 	if node != "" && node != l.told {
-		why := node + " uses a different etcd cluster as its witness: if that node is powered off, run `solovip trust-witness`"
+		why := node + " uses a different etcd cluster as its witness, so a lease from this node's witness would not stop it from " +
+			"taking the VIP too. If that node has since been powered off, run `solovip trust-witness`"
 		l.c.k.tell(false, l.c.name, NotByWitness, why)
 	}
 	l.told = node
@@ -231,8 +232,8 @@ func (k *Keeper) Trust(now time.Time) string {
 		text = "nothing to do: this node already trusts the witness"
 	}
 	if who := k.Elsewhere(); who != "" {
-		text += fmt.Sprintf("; %s uses a different witness, and was reachable a moment ago: if you have just switched it off, %s "+
-			"in a few seconds by repeating the command", who, SayAgain)
+		text += fmt.Sprintf("; %s uses a different witness, and was reachable a moment ago: "+
+			"if you have just switched that node off, repeat the command in a few seconds to %s", who, SayAgain)
 	}
 	k.waiveDebts("")
 	k.tell(true, "", "an operator confirms that unreachable nodes are off", text)

@@ -149,7 +149,7 @@ func ClaimKey(claim string) string { return claimKey + claim }
 // key, and the observation stays as it is.
 func (o *Observation) Add(key string, value []byte, version int64) error {
 	if err := format.Check(value); err != nil && (key == MembersKey || strings.HasPrefix(key, nodeKey) || strings.HasPrefix(key, claimKey)) {
-		return fmt.Errorf("record %s: %w", key, err)
+		return fmt.Errorf("cannot read record %s: %w", key, err)
 	}
 	switch {
 	case key == MembersKey:
@@ -169,8 +169,8 @@ func (o *Observation) Add(key string, value []byte, version int64) error {
 			return err
 		}
 		if most := maxServe.Milliseconds(); r.HoldMS < 0 || r.HoldMS > most || r.LateMS < 0 || r.LateMS > most {
-			return fmt.Errorf("record %s: hold_ms (%d) and late_ms (%d) must be between 0 and one day: stop that node, "+
-				"then delete the record", key, r.HoldMS, r.LateMS)
+			return fmt.Errorf("record %s: hold_ms (%d) and late_ms (%d) must be between 0 and one day: "+
+				"stop the node that wrote the record, then delete the record", key, r.HoldMS, r.LateMS)
 		}
 		if o.Nodes == nil {
 			o.Nodes = map[string]Versioned[NodeRecord]{}

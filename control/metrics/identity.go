@@ -22,7 +22,8 @@ func (s scrape) identity(id string, configured []status.Member, agreed *status.M
 
 // identities writes the same for the clusters of a witness.
 func (s scrape) identities(clusters []control.WitnessCluster) {
-	info := s.gauge("solovip_witness_cluster_info", "As solovip_cluster_info.", "cluster", "id", "nodes")
+	info := s.gauge("solovip_witness_cluster_info",
+		"Identifies each cluster of the witness, as solovip_cluster_info does on a node. Always 1.", "cluster", "id", "nodes")
 	for _, c := range clusters {
 		members := slices.Clone(c.Agreed)
 		if len(members) == 0 {

@@ -50,7 +50,7 @@ func (s *Server) secure() *tls.Config {
 func keys(api *config.API) (*tls.Config, error) {
 	pair, err := tls.LoadX509KeyPair(api.CertFile, api.CertKeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("api: cert_file %s: %w", api.CertFile, err)
+		return nil, fmt.Errorf("api: cannot load cert_file %s with its key: %w", api.CertFile, err)
 	}
 	// Without tickets a client has to show its certificate for each connection.
 	c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}, SessionTicketsDisabled: true}
@@ -59,7 +59,7 @@ func keys(api *config.API) (*tls.Config, error) {
 	}
 	text, err := os.ReadFile(api.CAFile)
 	if err != nil {
-		return nil, fmt.Errorf("api: %w", err)
+		return nil, fmt.Errorf("api: cannot read ca_file: %w", err)
 	}
 	c.ClientAuth, c.ClientCAs = tls.VerifyClientCertIfGiven, x509.NewCertPool()
 	if !c.ClientCAs.AppendCertsFromPEM(text) {
@@ -117,7 +117,7 @@ func tokens(path string) ([]string, error) {
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("api: %w", err)
+		return nil, fmt.Errorf("api: cannot read the file with tokens: %w", err)
 	}
 	var all []string
 	for i, line := range strings.Split(string(text), "\n") {

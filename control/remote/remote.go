@@ -126,7 +126,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommandBytes))
 	if err != nil {
-		refuse(w, http.StatusBadRequest, "read the request: "+err.Error())
+		refuse(w, http.StatusBadRequest, "cannot read the request: "+err.Error())
 		return
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))

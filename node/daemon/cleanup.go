@@ -65,7 +65,7 @@ func endWorker(ctx context.Context, opt Options, worker int, kill bool) error {
 	if kill {
 		opt.Logger.Warn("killing a leftover process of the solovip daemon", "process", worker)
 		if err := syscall.Kill(worker, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
-			return fmt.Errorf("kill process %d: %w", worker, err)
+			return fmt.Errorf("cannot kill process %d: %w", worker, err)
 		}
 	} else if daemonLives(opt.RunDir, worker) {
 		return nil

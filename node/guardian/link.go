@@ -73,15 +73,15 @@ func Inherit() (*Link, error) {
 	_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(os.Args[0])), 0)
 	ms, err := strconv.Atoi(text)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", pauseName, err)
+		return nil, fmt.Errorf("cannot read %s: %w", pauseName, err)
 	}
 	unix.CloseOnExec(linkFD)
 	if _, err := unix.GetsockoptInt(linkFD, unix.SOL_SOCKET, unix.SO_TYPE); err != nil {
-		return nil, fmt.Errorf("check the socket to solovip's supervisor process: %w", err)
+		return nil, fmt.Errorf("cannot check the socket to solovip's supervisor process: %w", err)
 	}
 	// A read that blocks would stop all goroutines on a host with one processor, until Go notices it after up to 20 ms.
 	if err := unix.SetNonblock(linkFD, true); err != nil {
-		return nil, fmt.Errorf("set up the socket to solovip's supervisor process: %w", err)
+		return nil, fmt.Errorf("cannot set up the socket to solovip's supervisor process: %w", err)
 	}
 	l := &Link{fd: linkFD, file: os.NewFile(linkFD, "link"), gone: make(chan struct{}), Pause: time.Duration(ms) * time.Millisecond}
 	go func() {

@@ -62,7 +62,7 @@ func (w *worker) start(program string, pause time.Duration, output io.Writer, in
 		err = unix.SetNonblock(ends[0], true) // then waiting for a message needs no thread
 	}
 	if err != nil {
-		return fmt.Errorf("create the socket to the worker process %s: %w", w.Name, err)
+		return fmt.Errorf("cannot create the socket to the worker process %s: %w", w.Name, err)
 	}
 	ours, theirs := os.NewFile(uintptr(ends[0]), "link"), os.NewFile(uintptr(ends[1]), "link")
 	cmd := exec.Command(program, w.Args...) //nolint:noctx // it is ended by signals
@@ -78,7 +78,7 @@ func (w *worker) start(program string, pause time.Duration, output io.Writer, in
 	} else if err := relay(cmd, output, said); err != nil {
 		_ = theirs.Close()
 		_ = ours.Close()
-		return fmt.Errorf("create the pipe for the output of the worker process %s: %w", w.Name, err)
+		return fmt.Errorf("cannot create the pipe for the output of the worker process %s: %w", w.Name, err)
 	}
 	err = cmd.Start()
 	_ = theirs.Close() // the worker has its own copy, unless its start failed
@@ -87,7 +87,7 @@ func (w *worker) start(program string, pause time.Duration, output io.Writer, in
 	}
 	if err != nil {
 		_ = ours.Close()
-		return fmt.Errorf("start worker %s: %w", w.Name, err)
+		return fmt.Errorf("cannot start worker %s: %w", w.Name, err)
 	}
 	w.cmd = cmd
 	w.here, w.up, w.ready, w.stopped, w.killed, w.final, w.again, w.missed, w.lived = false, false, false, false, false, false, false, 0, 0

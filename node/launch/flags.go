@@ -130,11 +130,12 @@ func keepalivedFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "all", Hidden: true},
 	}
 	for _, f := range []struct{ name, letter, instead string }{
-		{"check", "C", "remove the vrrp_instance blocks from the configuration"},
-		{"no_bfd", "B", "remove the bfd_instance blocks from the configuration"},
+		{"check", "C", "to run only the virtual servers, remove the vrrp_instance blocks from the configuration"},
+		{"no_bfd", "B", "to run without BFD, remove the bfd_instance blocks from the configuration"},
 		{"dont-release-vrrp", "V", "two nodes would end up with the same VIPs; to restart solovip without releasing the VIPs, " +
 			"run 'solovip node --take-over'"},
-		{"all-config", "e", "use the keyword includem instead of include in the configuration"},
+		{"all-config", "e", "to make a missing include file an error, " +
+			"use the keyword includem instead of include in the configuration"},
 		{"version", "v", "run 'solovip version'"},
 		{"genhash", "T", "run 'solovip genhash'"},
 	} {

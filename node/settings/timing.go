@@ -78,7 +78,8 @@ func Timing(cfg *config.Config) (witness.Timing, error) {
 	t.Late = late
 	err := t.Check()
 	if err == nil && byLifetime && t.Hold < node.ShortestLifetime {
-		err = fmt.Errorf("timing %v: with gate lifetime, hold must be at least %v, because address lifetimes are whole seconds",
+		err = fmt.Errorf("timing %v: with the setting `gate lifetime`, hold must be at least %v, "+
+			"because address lifetimes are whole seconds",
 			t, node.ShortestLifetime)
 	}
 	if err != nil {

@@ -79,7 +79,7 @@ func (s *Store) Write() error {
 
 func explain(err error) error {
 	if err != nil {
-		return fmt.Errorf("write the history of the cluster: %w", err)
+		return fmt.Errorf("cannot write the history of the cluster: %w", err)
 	}
 	return nil
 }
@@ -138,7 +138,7 @@ func Holders(stateDir string) (map[string]status.Event, error) {
 func read(stateDir string, newest int) (events []status.Event, damaged []string, err error) {
 	files, err := linelog.Read(Path(stateDir))
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the history of the cluster: %w", err)
+		return nil, nil, fmt.Errorf("cannot read the history of the cluster: %w", err)
 	}
 	for _, f := range files[max(0, len(files)-newest):] {
 		number := 0

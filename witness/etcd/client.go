@@ -184,7 +184,7 @@ func (c *Client) Close() {
 func dial(rawURL string, tlsConfig *tls.Config, timeout time.Duration, l *line) (*clientv3.Client, error) {
 	u, err := url.Parse(rawURL)
 	if err != nil {
-		return nil, fmt.Errorf("witness endpoint %q: %w", rawURL, err)
+		return nil, fmt.Errorf("cannot use witness endpoint %q: %w", rawURL, err)
 	}
 	if u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("witness endpoint %q must begin with http:// or https://", rawURL)
@@ -216,7 +216,7 @@ func dial(rawURL string, tlsConfig *tls.Config, timeout time.Duration, l *line) 
 		},
 	})
 	if err != nil {
-		return nil, fmt.Errorf("witness endpoint %q: %w", rawURL, err)
+		return nil, fmt.Errorf("cannot use witness endpoint %q: %w", rawURL, err)
 	}
 	return client, nil
 }
@@ -227,7 +227,7 @@ func loadTLS(cfg Config) (*tls.Config, error) {
 	if cfg.CAFile != "" {
 		pem, err := os.ReadFile(cfg.CAFile)
 		if err != nil {
-			return nil, fmt.Errorf("read ca_file: %w", err)
+			return nil, fmt.Errorf("cannot read ca_file: %w", err)
 		}
 		t.RootCAs = x509.NewCertPool()
 		if !t.RootCAs.AppendCertsFromPEM(pem) {
@@ -243,7 +243,7 @@ func loadTLS(cfg Config) (*tls.Config, error) {
 	own := recent.New(func() (*tls.Certificate, error) {
 		pair, err := tls.LoadX509KeyPair(cfg.CertFile, cfg.KeyFile)
 		if err != nil {
-			return nil, fmt.Errorf("read cert_file %s with cert_key_file %s: %w", cfg.CertFile, cfg.KeyFile, err)
+			return nil, fmt.Errorf("cannot read cert_file %s with cert_key_file %s: %w", cfg.CertFile, cfg.KeyFile, err)
 		}
 		return &pair, nil
 	})

@@ -51,7 +51,7 @@ func (c *Client) Do(ctx context.Context, s witness.Swap) (witness.Outcome, error
 		resp, sent, err := send(ctx, e, req)
 		if err == nil && !s.Writes() && c.migration.due(resp.Header.GetClusterId()) {
 			if err := c.migration.run(ctx, e.client); err != nil {
-				return witness.Outcome{}, fmt.Errorf("witness %s: migrate the records to the current format: %w (%w)",
+				return witness.Outcome{}, fmt.Errorf("witness %s: cannot migrate the records to the current format: %w (%w)",
 					e.url, namedDeadline(err, time.Since(start)), ErrRefused)
 			}
 			return c.Do(ctx, s)

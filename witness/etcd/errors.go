@@ -118,7 +118,8 @@ func (m self) stranger() string {
 			if slices.Contains(want, c.Subject.CommonName) {
 				return fmt.Sprintf("the witness does not recognise this node as a member of the cluster. "+
 					"If the cluster is already running, run `solovip member add` on another node. "+
-					"Otherwise, give the witness the same mesh key and the cluster block of %s, with %s in it, "+
+					"If the cluster is not running yet, give the witness the same mesh key "+
+					"and the cluster block of %s, with %s in it, "+
 					"and reload the witness. If the witness is your own etcd, run `solovip witness setup`", m.cluster, m.node)
 			}
 		}

@@ -32,7 +32,7 @@ func (c *Client) History(ctx context.Context) (History, error) {
 	e, _, _ := c.endpoint()
 	h, err := historyOf(ctx, e.client.ActiveConnection(), c.prefix)
 	if err != nil {
-		return h, fmt.Errorf("witness %s: read etcd's revision history: %s", e.url, plain(err))
+		return h, fmt.Errorf("witness %s: cannot read etcd's revision history: %s", e.url, plain(err))
 	}
 	return h, nil
 }
@@ -73,7 +73,7 @@ func (c *Client) Compact(ctx context.Context, h History) error {
 		_, err = kv.Compact(ctx, &pb.CompactionRequest{Revision: oldest})
 	}
 	if err != nil && !says(err, rpctypes.ErrGRPCCompacted) { // somebody else has done it
-		return fmt.Errorf("witness %s: compact etcd's revision history: %s", e.url, plain(err))
+		return fmt.Errorf("witness %s: cannot compact etcd's revision history: %s", e.url, plain(err))
 	}
 	return nil
 }

@@ -169,7 +169,7 @@ func (m *migration) move(ctx context.Context, kv clientv3.KV, records []*mvccpb.
 		name := "a record that has moved to " + m.to + ": upgrade solovip here"
 		mark, err := json.Marshal(movedRecord{Node: name, Claim: name, Was: record.Value})
 		if err != nil {
-			return fmt.Errorf("record %s: %w", record.Key, err)
+			return fmt.Errorf("cannot migrate record %s: %w", record.Key, err)
 		}
 		unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(m.from+key), "=", record.ModRevision))
 		writes = append(writes, clientv3.OpPut(m.from+key, string(mark)))

@@ -49,7 +49,7 @@ func Plan(ctx context.Context, auth clientv3.Auth, m Members) (steps []Step, rem
 	}
 	list, err := auth.UserList(ctx)
 	if err != nil {
-		return nil, nil, fmt.Errorf("list the users of etcd: %w", err)
+		return nil, nil, fmt.Errorf("cannot list the users of etcd: %w", err)
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(names, list.Users...)))) {
 		if !slices.Contains(names, name) && slices.ContainsFunc(m.Nodes, func(n string) bool { return witness.HasDomain(name, n) }) {
@@ -85,7 +85,7 @@ func (p *plan) grant(ctx context.Context, prefix string) error {
 		})
 		has = &clientv3.AuthRoleGetResponse{}
 	case err != nil:
-		return fmt.Errorf("read the role %s: %w", p.role, err)
+		return fmt.Errorf("cannot read the role %s: %w", p.role, err)
 	}
 	granted := false
 	for _, perm := range has.Perm {
@@ -115,7 +115,7 @@ func (p *plan) user(ctx context.Context, name string, exists, member bool) error
 	if exists {
 		u, err := p.auth.UserGet(ctx, name)
 		if err != nil {
-			return fmt.Errorf("read the user %s: %w", name, err)
+			return fmt.Errorf("cannot read the user %s: %w", name, err)
 		}
 		roles = u.Roles
 	}
@@ -175,7 +175,7 @@ func (s Setup) Run(ctx context.Context) error {
 		Endpoints: s.Endpoints, TLS: tlsConfig, Username: s.User, Password: s.Password, DialTimeout: s.Timeout, Logger: zap.NewNop(),
 	})
 	if err != nil {
-		return fmt.Errorf("connect %s: %s%s", strings.Join(s.Endpoints, " "), plain(err), remedy(plain(err)))
+		return fmt.Errorf("cannot connect to %s: %s%s", strings.Join(s.Endpoints, " "), plain(err), remedy(plain(err)))
 	}
 	defer func() { _ = c.Close() }()
 	steps, remarks, err := Plan(ctx, c.Auth, s.Members)
@@ -203,7 +203,7 @@ func (s Setup) Run(ctx context.Context) error {
 			continue
 		}
 		if err := step.Do(ctx); err != nil {
-			return s.hint(fmt.Errorf("%s: %w", step.Text, err))
+			return s.hint(fmt.Errorf("cannot %s: %w", step.Text, err))
 		}
 		s.Say("done: " + step.Text)
 	}

@@ -24,7 +24,7 @@ func Listeners(endpoints []string, host []netip.Addr) ([]string, error) {
 	for _, e := range endpoints {
 		u, err := url.Parse(e)
 		if err != nil {
-			return nil, fmt.Errorf("endpoint %q: %w", e, err)
+			return nil, fmt.Errorf("cannot parse endpoint %q: %w", e, err)
 		}
 		a, err := netip.ParseAddr(u.Hostname())
 		if err != nil {
@@ -59,10 +59,10 @@ func parseListen(cfg Config) ([]url.URL, error) {
 	for _, l := range cfg.ListenClient {
 		u, err := url.Parse(l)
 		if err != nil {
-			return nil, fmt.Errorf("listen on %q: %w", l, err)
+			return nil, fmt.Errorf("cannot listen on %q: %w", l, err)
 		}
 		if _, err := netip.ParseAddrPort(u.Host); err != nil || (u.Scheme != "http" && u.Scheme != "https") {
-			return nil, fmt.Errorf("listen on %q: the URL must consist of http:// or https://, an IP address and a port, "+
+			return nil, fmt.Errorf("cannot listen on %q: the URL must consist of http:// or https://, an IP address and a port, "+
 				"as in https://10.0.0.13:2379", l)
 		}
 		urls = append(urls, url.URL{Scheme: u.Scheme, Host: u.Host})
@@ -79,18 +79,19 @@ func secure(urls []url.URL) bool {
 
 func checkFiles(cfg Config) error {
 	if cfg.CertFile == "" || cfg.KeyFile == "" {
-		return fmt.Errorf("listen on %s: https needs the witness's own cert_file and cert_key_file", strings.Join(cfg.ListenClient, " "))
+		return fmt.Errorf("cannot listen on %s: "+
+			"https needs the witness's own cert_file and cert_key_file", strings.Join(cfg.ListenClient, " "))
 	}
 	if cfg.CAFile == "" {
 		return errors.New("https requires ca_file: set it to the CA that signs the nodes' certificates; without it, " +
 			"anybody could write to the witness")
 	}
 	if _, err := tls.LoadX509KeyPair(cfg.CertFile, cfg.KeyFile); err != nil {
-		return fmt.Errorf("read cert_file %s with cert_key_file %s: %w", cfg.CertFile, cfg.KeyFile, err)
+		return fmt.Errorf("cannot read cert_file %s with cert_key_file %s: %w", cfg.CertFile, cfg.KeyFile, err)
 	}
 	pem, err := os.ReadFile(cfg.CAFile)
 	if err != nil {
-		return fmt.Errorf("read ca_file: %w", err)
+		return fmt.Errorf("cannot read ca_file: %w", err)
 	}
 	if !x509.NewCertPool().AppendCertsFromPEM(pem) {
 		return fmt.Errorf("ca_file %s contains no certificate in PEM format", cfg.CAFile)

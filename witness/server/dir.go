@@ -35,18 +35,18 @@ type dataDir struct{ mark *os.File }
 // openDir creates or checks the directory and locks it. The error says why it cannot be used.
 func openDir(path string) (*dataDir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
-		return nil, fmt.Errorf("create witness data directory: %w", err)
+		return nil, fmt.Errorf("cannot create witness data directory: %w", err)
 	}
 	if err := refuseForeign(path); err != nil {
 		return nil, err
 	}
 	// MkdirAll does not change an existing directory. Nobody else may read the records.
 	if err := os.Chmod(path, 0o700); err != nil {
-		return nil, fmt.Errorf("witness data directory: %w", err)
+		return nil, fmt.Errorf("cannot set the permissions of the witness data directory: %w", err)
 	}
 	f, err := os.OpenFile(filepath.Join(path, markFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("open witness data directory: %w", err)
+		return nil, fmt.Errorf("cannot open witness data directory: %w", err)
 	}
 	d := &dataDir{mark: f}
 	if err := d.claim(path); err != nil {
@@ -60,7 +60,7 @@ func openDir(path string) (*dataDir, error) {
 func refuseForeign(path string) error {
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return fmt.Errorf("read witness data directory: %w", err)
+		return fmt.Errorf("cannot read witness data directory: %w", err)
 	}
 	for _, e := range entries {
 		if e.Name() == markFile {
@@ -88,7 +88,7 @@ func (d *dataDir) claim(path string) error {
 		return fmt.Errorf("witness data directory %s is in use by another witness: stop that witness first", path)
 	}
 	if err != nil {
-		return fmt.Errorf("lock witness data directory %s: %w", path, err)
+		return fmt.Errorf("cannot lock witness data directory %s: %w", path, err)
 	}
 	return nil
 }
@@ -100,12 +100,12 @@ func (d *dataDir) claim(path string) error {
 func (d *dataDir) settle(ctx context.Context, path string, here []string) (from string, err error) {
 	text, err := io.ReadAll(d.mark)
 	if err != nil {
-		return "", fmt.Errorf("read %s: %w", d.mark.Name(), err)
+		return "", fmt.Errorf("cannot read %s: %w", d.mark.Name(), err)
 	}
 	before := strings.Fields(string(text))
 	if len(before) > 0 && strings.HasPrefix(before[0], markFormat) {
 		if _, err := format.Parse(strings.TrimPrefix(before[0], markFormat)); err != nil {
-			return "", fmt.Errorf("witness data directory %s: %w", path, err)
+			return "", fmt.Errorf("cannot use witness data directory %s: %w", path, err)
 		}
 		before = before[1:]
 	}
@@ -122,7 +122,7 @@ func (d *dataDir) settle(ctx context.Context, path string, here []string) (from 
 			err = os.Rename(filepath.Join(path, etcdDir), aside)
 		}
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return "", fmt.Errorf("set aside the data that was copied from the witness at %s: %w", from, err)
+			return "", fmt.Errorf("cannot set aside the data that was copied from the witness at %s: %w", from, err)
 		}
 	}
 	err = d.mark.Truncate(0)
@@ -130,7 +130,7 @@ func (d *dataDir) settle(ctx context.Context, path string, here []string) (from 
 		_, err = d.mark.WriteAt([]byte(strings.Join(here, " ")+"\n"), 0)
 	}
 	if err = errors.Join(err, d.mark.Sync()); err != nil {
-		return "", fmt.Errorf("record the witness's addresses in its data directory: %w", err)
+		return "", fmt.Errorf("cannot record the witness's addresses in its data directory: %w", err)
 	}
 	return from, nil
 }

@@ -28,7 +28,7 @@ func readPrefixes(ctx context.Context, e *embed.Etcd) (prefixes, error) {
 	defer func() { _ = c.Close() }()
 	all, err := c.Get(ctx, "/solovip/", clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {
-		return nil, fmt.Errorf("list the witness's records: %w", err)
+		return nil, fmt.Errorf("cannot list the witness's records: %w", err)
 	}
 	found := prefixes{}
 	for _, kv := range all.Kvs {

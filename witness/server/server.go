@@ -72,10 +72,11 @@ func New(cfg Config) (*Server, error) {
 	}
 	dir, err := filepath.Abs(cfg.DataDir)
 	if err != nil {
-		return nil, fmt.Errorf("witness data directory %s: %w", cfg.DataDir, err)
+		return nil, fmt.Errorf("cannot resolve the path of witness data directory %s: %w", cfg.DataDir, err)
 	}
 	if len(dir) > maxDataDir {
-		return nil, fmt.Errorf("witness data directory %s: the path is longer than %d bytes: choose a shorter one", dir, maxDataDir)
+		return nil, fmt.Errorf("cannot use witness data directory %s: the path is longer than %d bytes: "+
+			"choose a shorter one", dir, maxDataDir)
 	}
 	cfg.DataDir = dir
 	cfg.QuotaBytes = cmp.Or(cfg.QuotaBytes, quotaDefault)
@@ -165,7 +166,7 @@ func (s *Server) serve(ctx context.Context, e *embed.Etcd, f *front, ready func(
 	case err := <-s.fatal:
 		return err
 	case err := <-e.Err():
-		return fmt.Errorf("witness server: %w", err)
+		return fmt.Errorf("the witness server has failed: %w", err)
 	case <-time.After(readyLimit):
 		return damaged(s.cfg.DataDir, fmt.Sprintf("etcd was still not ready after %v", quote.Duration(readyLimit)))
 	}
@@ -179,7 +180,7 @@ func (s *Server) serve(ctx context.Context, e *embed.Etcd, f *front, ready func(
 		return err
 	}
 	if err := f.serve(s, e); err != nil {
-		return fmt.Errorf("witness server: %w", err)
+		return fmt.Errorf("the witness server has failed: %w", err)
 	}
 	s.log.InfoContext(ctx, "witness serves", "listen", s.cfg.ListenClient, "data_dir", s.cfg.DataDir,
 		"etcd_cluster_id", fmt.Sprintf("%x", uint64(e.Server.Cluster().ID())))
@@ -195,7 +196,7 @@ func (s *Server) serve(ctx context.Context, e *embed.Etcd, f *front, ready func(
 		case err := <-s.fatal:
 			return err
 		case err := <-e.Err():
-			return fmt.Errorf("witness server: %w", err)
+			return fmt.Errorf("the witness server has failed: %w", err)
 		case <-e.Server.StopNotify():
 			return errors.New("witness server: etcd stopped by itself: see its log lines above")
 		}
@@ -222,7 +223,7 @@ func (s *Server) start() (*embed.Etcd, error) {
 	select {
 	case r := <-started:
 		if op := (*net.OpError)(nil); errors.As(r.err, &op) {
-			return nil, fmt.Errorf("start witness: %w", r.err)
+			return nil, fmt.Errorf("cannot start the witness: %w", r.err)
 		}
 		if r.err != nil {
 			return nil, damaged(s.cfg.DataDir, r.err.Error())

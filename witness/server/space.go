@@ -41,7 +41,7 @@ func (s *Server) freeSpace(ctx context.Context, e *embed.Etcd) error {
 	defer func() { _ = c.Close() }()
 	alarms, err := c.AlarmList(ctx)
 	if err != nil {
-		return fmt.Errorf("list the witness's etcd alarms: %w", err)
+		return fmt.Errorf("cannot list the witness's etcd alarms: %w", err)
 	}
 	for _, a := range alarms.Alarms {
 		if a.Alarm != pb.AlarmType_NOSPACE {
@@ -51,10 +51,10 @@ func (s *Server) freeSpace(ctx context.Context, e *embed.Etcd) error {
 			s.log.WarnContext(ctx, "witness database was full: compacting it did not work", "err", err)
 		}
 		if err := e.Server.Backend().Defrag(); err != nil {
-			return fmt.Errorf("defragment the witness's full database in %s: %w", s.cfg.DataDir, err)
+			return fmt.Errorf("cannot defragment the witness's full database in %s: %w", s.cfg.DataDir, err)
 		}
 		if _, err := c.AlarmDisarm(ctx, (*clientv3.AlarmMember)(a)); err != nil {
-			return fmt.Errorf("disarm the witness's NOSPACE (database full) alarm: %w", err)
+			return fmt.Errorf("cannot disarm the witness's NOSPACE (database full) alarm: %w", err)
 		}
 		s.log.WarnContext(ctx, "witness database was full: it has been compacted and defragmented, and accepts writes again; check "+
 			"whether another program writes to it", "quota_bytes", s.cfg.QuotaBytes, "size_bytes", e.Server.Backend().Size())

@@ -11,7 +11,7 @@ import (
 // problem.
 
 const (
-	noTakeover       = ", so it could not take over if the holder failed"
+	noTakeover       = ", so a failover to this node would not work"
 	correctEndpoints = "correct the endpoints setting in the witness block, then: systemctl restart solovip"
 )
 
@@ -41,7 +41,7 @@ var (
 		contact.WrongName: {
 			health.Witness, health.Degraded,
 			"the witness's certificate is for a different address than the one in the endpoints setting, so the nodes refuse it",
-			"solovip renew --force; with a CA of your own, give the witness a certificate for that address",
+			"solovip renew --force; with your own CA, give the witness a certificate for its endpoint",
 		},
 		contact.WrongService: refusal("this node finds no usable etcd at the witness's endpoint", correctEndpoints),
 		contact.Untrusted:    refusal("this node does not trust the CA of the witness's certificate", status.Join+"; or correct ca_file"),
@@ -49,7 +49,7 @@ var (
 		contact.Expired: refusal("this node's certificate or the witness's has expired or is not valid yet",
 			"timedatectl, on this node and on {1}; if both clocks are right, on both: solovip renew"),
 		contact.Denied: refusal("this node is denied access to the etcd of the witness",
-			"the witness line of solovip status shows which name or membership this node is missing"),
+			"read the reason and the remedy in the witness line of solovip status"),
 		contact.Full: refusal("this node cannot write to the etcd of the witness, which is full",
 			"systemctl restart solovip-witness, on {1}; if you run your own etcd, use etcdctl compact, defrag and alarm disarm"),
 		contact.NoLeader: refusal("this node finds that the witness's etcd has no leader", "start the other members of that etcd"),

@@ -20,7 +20,7 @@ const (
 	compareClocks = "timedatectl, here and on {about}; then synchronise both clocks with NTP"
 	movesNothing  = "{1} {about} {2}, so its failure would not move any VIP ({3})"
 	repairCheck   = "solovip config check, which shows the details; {4}"
-	ifIntended    = "; if that is intended, add the check to advisory_checks in the cluster block; then: solovip reload --all"
+	ifIntended    = "; if no move is wanted, add the check to the cluster block's advisory_checks; then: solovip reload --all"
 	noLeases      = "there is no automatic failover until it is back"
 	nobody        = "no node is known to hold the VIP"
 	modeText      = "{member}'s configuration sets mode {1}, but the members have agreed on mode {2}"
@@ -66,7 +66,7 @@ var (
 	}
 	vipUnanswered = Row{
 		health.CheckFails, health.Down,
-		vipFails + "A firewall probably blocks the port, as vrrp_strict and no_accept also do",
+		vipFails + "A firewall probably blocks the port, or vrrp_strict or no_accept does",
 		"solovip config check; nft list ruleset; then open port {3} to the clients and to {4}" + orHandOver,
 	}
 	vipUnansweredByUDP = Row{
@@ -314,7 +314,7 @@ var (
 	}
 	neverJoined = Row{
 		health.Unheard, health.Degraded,
-		"{member} has never taken part in this cluster",
+		"{member} is configured but has never joined",
 		status.Join + "; if {member} is permanently powered off, on another node: solovip member remove {member}",
 	}
 	relayedOnly = Row{
@@ -402,7 +402,7 @@ var (
 	noHolder                = Row{health.NoHolder, health.Down, nobody, "{1}"}
 	noHolderSeenFromOutside = Row{
 		health.NoHolder, health.Down,
-		nobody + ", but the other members do not communicate with this node, so it cannot tell whether one of them does",
+		nobody + ", but the other members ignore this node, so it cannot tell whether one of them holds the VIP",
 		"solovip status, on another member",
 	}
 	noHolderYet = Row{health.NoHolder, health.Down, nobody + ", because {1}", wait}

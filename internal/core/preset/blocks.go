@@ -21,7 +21,8 @@ func (p Preset) Blocks(instances []Instance, vipCheck VIPCheck) string {
 		text.WriteString("    priority 100\n")
 		text.WriteString("    reset_connections\n")
 		if len(in.Peers) > 0 {
-			fmt.Fprintf(&text, "    # %s has no multicast. When you add a node, list it here on all the others.\n", in.Interface)
+			fmt.Fprintf(&text, "    # %s has no multicast. "+
+				"When you add a node, add its address to this list on all other nodes.\n", in.Interface)
 			text.WriteString("    unicast_peer {\n")
 			for _, peer := range in.Peers {
 				fmt.Fprintf(&text, "        %v\n", peer)

@@ -37,9 +37,10 @@ var (
 	NoSuchNode        = with2[string, string]("no-such-node", "there is no node %q in the cluster; the nodes are: %s")
 	PeerWouldNotTake  = with3[string, string, string]("peer-would-not-take", "%s would not take %s: %s")
 	StationNotOff     = with1[string]("station-not-off",
-		"%s, so that host is not off: power it off, or remove the VIP from it. If that host is a member, "+
+		"%s. That host is therefore not off: power it off, or remove the VIP from it. If that host is a member, "+
 			"then either it has a different mesh key or cluster name, or this node was removed from the cluster. "+
-			"Check with `solovip member list` on that host, and add this node again with `solovip member add` there")
+			"Run `solovip member list` on that host, and if the list does not include this node, "+
+			"add this node again with `solovip member add` there")
 	ProbingFirst = with1[string]("probing-first",
 		"adverts from %s are arriving, so this node is checking with ARP which host has the VIP; try again in a second")
 	AdvertiserNotOff = with3[string, string, string]("advertiser-not-off",

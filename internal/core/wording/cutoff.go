@@ -30,17 +30,17 @@ func (c Claim) rescue(cut CutOff) string {
 	case cut.Station != "":
 		return cut.Station + ". That is probably the rightful holder: restore the connection to " +
 			cmp.Or(AllOf(cut.Silent), "the other members") +
-			". If the network works, run `solovip member list` on that host to see whether this node is still a member. " +
-			"If that host is not a member, remove the VIP from it"
+			". If the network works, run `solovip member list` on the host that answers for the VIP, " +
+			"to see whether this node is still a member. If the host that answers is not a member itself, remove the VIP from it"
 	case cut.StrangerIsWitness: // the witness was reinstalled, and only nodes can run join
 		return cut.Stranger + " is running with a different mesh key than this node: run `solovip join` here"
 	case slices.Contains(cut.Silent, cut.Stranger):
 		return cut.Stranger + " is running with a different mesh key than this node: run `solovip join` on one of the two nodes, " +
 			"so that both have the same key"
 	case c.Fenced != nil:
-		return c.forcedTakeover(cut) + ". Otherwise this node waits for " + c.Fenced.WaitsFor
+		return c.forcedTakeover(cut) + ". Without a forced takeover, this node waits for " + c.Fenced.WaitsFor
 	}
-	return c.forcedTakeover(cut) + ". Otherwise " + c.nextChange().Text
+	return c.forcedTakeover(cut) + ". Without a forced takeover, " + c.nextChange().Text
 }
 
 // forcedTakeover returns the advice to run `solovip take`, together with what the operator has to rule out first.
@@ -50,8 +50,9 @@ func (c Claim) forcedTakeover(cut CutOff) string {
 		text += ", which also clears the fencing"
 	}
 	if cut.Advertiser != "" { // adverts are no proof, because anybody on the link can forge them
-		text = "adverts from " + cut.Advertiser + " are arriving. If that host is up, run `solovip member list` there. " +
-			"If this node is not listed, add it again with `solovip member add`. Otherwise, " + text
+		text = "adverts from " + cut.Advertiser + " are arriving. If that host is up, run `solovip member list` there, " +
+			"and add this node again with `solovip member add` if the list does not include it. " +
+			"If that host is powered off, the adverts are forged. In that case, and " + text
 	}
 	if cut.AllSilent && c.ThirdVoter == "" { // this node may have been removed, with nobody to tell it so
 		text += ". If this node was off for a while and other members are up, " +

@@ -16,7 +16,7 @@ var (
 	PrimaryElsewhere = with2[string, string]("primary-elsewhere", "this node does not take %s, because its primary is running on %s")
 	ServerNotUp      = with1[string]("server-not-up", "%s is not running on this node")
 	HeadStart        = with2[string, string]("head-start",
-		"%s was the last node to run guard %s, so after a start it gets the first chance to take the VIP")
+		"%s was the last node to run guard %s, so this node, which has just started, gives it the first chance to take the VIP")
 	RoleUnknown           = with1[string]("role-unknown", "the role of %s on this node is not known yet")
 	PrimaryMayBeElsewhere = with3[string, string, string]("primary-may-be-elsewhere",
 		"%s may be running the primary of %s: configure the same guard on %[1]s, and start solovip there. "+
@@ -30,7 +30,7 @@ var (
 //nolint:gochecknoglobals // a table
 var (
 	OwnRunForgotten = with1[string]("own-run-forgotten",
-		"this node was the last to run %s, but its state directory has no record of that")
+		"the cluster's records show that this node was the last to run %s, but its own state directory has no record of that")
 	RanAfterThisNode   = with2[string, string]("ran-after-this-node", "%s has run %s more recently than this node")
 	RanWithoutThisNode = with2[string, string]("ran-without-this-node", "%s has run %s without this node")
 	OutUntilRejoined   = with1[Phrase]("out-until-rejoined",
@@ -43,8 +43,9 @@ var (
 	RecordUnread    = with2[string, string]("record-unread", "%s may have run %s more recently than this node")
 	StaysOut        = plain("stays-out", "this node will not take over: its data may be stale")
 	ExclusionUnsure = with1[string]("exclusion-unsure",
-		"this node has released %s, so the other nodes may not have been marked as stale")
-	OthersExcluded = with1[string]("others-excluded", "the other nodes will not take over %s until they are cleared")
+		"this node released %s before the command had finished, so the other nodes may not have been marked as stale")
+	OthersExcluded = with1[string]("others-excluded", "the other nodes will not take over %s until they have rejoined, "+
+		"or you run `solovip guard clear` on them")
 )
 
 // The messages about rejoining as a replica, and the answers to the commands that change that record.
@@ -59,7 +60,8 @@ var (
 	GuardCleared = with1[string]("guard-cleared",
 		"this node is no longer excluded from %s: it may take over with its current data")
 	StartsUnread = with2[string, Phrase]("starts-unread",
-		"starting %s here, although %s. The other nodes will not take over until they are cleared")
+		"starting %s here, although %s. The other nodes will not take over until they have rejoined, "+
+			"or you run `solovip guard clear` on them")
 	MayPromoteFirst        = with1[string]("may-promote-first", "this node may now promote %s to the first primary")
 	NotOut                 = with1[string]("not-out", "this node is not excluded from %s, so there is nothing to clear")
 	OperatorVouchesForData = plain("operator-vouches-for-data", "an operator says that this node has the newest data")

@@ -27,7 +27,8 @@ var (
 	NoHolderKnown         = plain("no-holder-known", "no holder of the VIP is known")
 	ButWouldNotServe      = with2[Phrase, string]("but-would-not-serve", "%s, but %s")
 	ReadyOnlyInOtherGroup = plain("ready-only-in-other-group",
-		"no other node is ready for this resource group; a node that has the VIPs in a different resource group would take them")
+		"no other node is ready for this resource group; a node whose configuration puts these VIPs in a different resource group "+
+			"would take them")
 	NobodyReady        = plain("nobody-ready", "nobody would hold the VIP: no other node is ready to take it")
 	NobodyWouldHold    = with1[string]("nobody-would-hold", "nobody would hold the VIP: %s")
 	WouldTakeAfterStop = with2[string, string]("would-take-after-stop",

@@ -21,7 +21,7 @@ var (
 	WaitsForARPAtMost = with1[time.Duration]("waits-for-arp-at-most",
 		"with nopreempt this node waits until that host stops answering, but for at most %v")
 	WaitsForARPOrPeer = with1[string]("waits-for-arp-or-peer",
-		"this node waits until that host stops answering, or %s is reachable")
+		"this node waits until that host stops answering, or until %s is reachable")
 	StrangerAnswersARP = plain("stranger-answers-arp", "another host answers for the VIP although no holder is known")
 	ProbeFails         = plain("probe-fails", "cannot ask by ARP or neighbour discovery whether another host uses the VIPs")
 	AddressConflict    = plain("address-conflict", "another host uses the VIP")
@@ -29,10 +29,10 @@ var (
 	ConflictPersists   = with2[string, netip.Addr]("conflict-persists",
 		"%s is using %s too. The conflict keeps recurring, so this node has stopped sending gratuitous ARP in response. "+
 			"If that host is a peer, the node with the lower fencing token releases the VIP. "+
-			"Any other device has to be found and stopped")
+			"If that host is not a peer, you have to find it and stop it")
 	ConflictOpposed = with2[string, netip.Addr]("conflict-opposed",
 		"%s is using %s too, so this node sends gratuitous ARP again. If that host is a peer, "+
-			"the node with the lower fencing token releases the VIP. Any other device has to be found and stopped")
+			"the node with the lower fencing token releases the VIP. If that host is not a peer, you have to find it and stop it")
 )
 
 // The messages about VRRP adverts and changes of state.

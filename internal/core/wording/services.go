@@ -26,7 +26,7 @@ var (
 	MayRunElsewhere    = plain("may-run-elsewhere",
 		"this node has the VIP, but does not start its guarded services: they might still be running on another node")
 	PermissionExpired  = plain("permission-expired", "the permission has expired")
-	KillTimeoutOver    = plain("kill-timeout-over", "this node may no longer hold the VIP, and kill_timeout has expired")
+	KillTimeoutOver    = plain("kill-timeout-over", "this node is no longer allowed to hold the VIP, and kill_timeout has expired")
 	KillingServices    = plain("killing-services", "the guarded services have not stopped yet: killing them")
 	ServicesFailedHere = with1[string]("services-failed-here", "its guarded services failed on this node (%s)")
 	FailedUntilSteady  = with1[string]("failed-until-steady",
@@ -50,8 +50,8 @@ var (
 	StartsAtLatest = with2[time.Duration, string]("starts-at-latest",
 		"in %v at the latest, because %s may still be stopping its own instance of the service")
 	AwaitedAreReachable = with2[string, Phrase]("awaited-are-reachable",
-		"this node already holds %s. The wait cannot be skipped, because some of the nodes that it is waiting for are reachable. "+
-			"The guarded services will start %s")
+		"this node already holds %s, and is waiting for other nodes to stop their guarded services. The wait cannot be skipped, "+
+			"because some of those nodes are reachable, and so are not powered off. The guarded services will start %s")
 	StartingWithoutProof = plain("starting-without-proof",
 		"starting the guarded services without proof that they have stopped on the previous holder")
 	StartingConfirmed = with2[string, Phrase]("starting-confirmed", "starting the guarded services of %s: %s")
@@ -75,5 +75,5 @@ var (
 	InstanceAtFault = with2[string, string]("instance-at-fault", "%s is in FAULT, because %s")
 	StillChanges    = with1[string]("still-changes", "%s is still being released, taken or started")
 	NoBackupAsks    = plain("no-backup-asks",
-		"no backup is up, or none has tested the VIP since it last moved or its holder failed a check")
+		"no backup is up, or no backup has tested the VIP since the last move of the VIP or the last failed check on the holder")
 )
