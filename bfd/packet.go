@@ -98,9 +98,9 @@ func Parse(b []byte) (Packet, error) {
 	}
 	switch {
 	case len(b) < packetLen:
-		return refuse("%d bytes", len(b))
+		return refuse("the packet is only %d bytes long", len(b))
 	case b[0]>>5 != version:
-		return refuse("version %d", b[0]>>5)
+		return refuse("version %d is not supported", b[0]>>5)
 	case int(b[3]) < packetLen || int(b[3]) > len(b):
 		return refuse("the length field says %d bytes, but the packet has %d", b[3], len(b))
 	case b[1]&flagAuth != 0:
@@ -119,9 +119,9 @@ func Parse(b []byte) (Packet, error) {
 	}
 	switch {
 	case p.Multiplier == 0:
-		return refuse("a multiplier of 0")
+		return refuse("the Detect Mult field is 0")
 	case p.Mine == 0:
-		return refuse("no discriminator")
+		return refuse("the My Discriminator field is 0")
 	case p.Yours == 0 && p.State != Down && p.State != AdminDown:
 		return refuse("the packet has state %v, but its Your Discriminator field is 0", p.State)
 	}

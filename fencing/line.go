@@ -56,7 +56,7 @@ func ParseLine(line []byte) (Record, error) {
 	}
 	var r Record
 	if err := format.Decode(text, &r); err != nil {
-		return Record{}, fmt.Errorf("read a fencing: %w", err)
+		return Record{}, fmt.Errorf("cannot read this record of the fencing history: %w", err)
 	}
 	return r, nil
 }

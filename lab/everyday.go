@@ -43,7 +43,7 @@ func everyday(c *cli.Context) error {
 			continue
 		}
 		if err := c.Set(flag, value); err != nil {
-			return fmt.Errorf("set --%s: %w", flag, err)
+			return fmt.Errorf("cannot set --%s: %w", flag, err)
 		}
 	}
 	return nil

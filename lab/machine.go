@@ -127,10 +127,10 @@ func machineOf(job netns.Job) (vm.Machine, error) {
 func jobFile(job netns.Job) (string, error) {
 	f, err := os.CreateTemp("", "solovip-job-*.json")
 	if err != nil {
-		return "", fmt.Errorf("create a temporary file to pass the scenario to the virtual machine: %w", err)
+		return "", fmt.Errorf("cannot create a temporary file to pass the scenario to the virtual machine: %w", err)
 	}
 	if err := errors.Join(json.NewEncoder(f).Encode(job), f.Close()); err != nil {
-		return "", errors.Join(fmt.Errorf("write the scenario file for the virtual machine: %w", err), os.Remove(f.Name()))
+		return "", errors.Join(fmt.Errorf("cannot write the scenario file for the virtual machine: %w", err), os.Remove(f.Name()))
 	}
 	return f.Name(), nil
 }
@@ -164,11 +164,11 @@ func machineCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			text, err := os.ReadFile(c.Args().First())
 			if err != nil {
-				return fmt.Errorf("read the scenario inside the virtual machine: %w", err)
+				return fmt.Errorf("cannot read the scenario inside the virtual machine: %w", err)
 			}
 			var job netns.Job
 			if err := json.Unmarshal(text, &job); err != nil {
-				return fmt.Errorf("read the scenario inside the virtual machine: %w", err)
+				return fmt.Errorf("cannot read the scenario inside the virtual machine: %w", err)
 			}
 			tell := json.NewEncoder(c.App.Writer)
 			// If the reader is gone, this machine ends, too.

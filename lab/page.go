@@ -23,7 +23,7 @@ func newPage(file string) (*page, error) {
 	}
 	temp, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".*")
 	if err != nil {
-		return nil, fmt.Errorf("write the HTML report %s: %w", file, err)
+		return nil, fmt.Errorf("cannot write the HTML report %s: %w", file, err)
 	}
 	return &page{file, temp}, nil
 }
@@ -38,7 +38,7 @@ func (p *page) write(runs []*report.Run, ratios []report.Ratio) error {
 		err = os.Rename(p.temp.Name(), p.file)
 	}
 	if err != nil {
-		return fmt.Errorf("write the HTML report %s: %w", p.file, err)
+		return fmt.Errorf("cannot write the HTML report %s: %w", p.file, err)
 	}
 	err = p.temp.Close()
 	p.temp = nil

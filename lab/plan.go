@@ -88,7 +88,7 @@ func choose(c *cli.Context, chosen []scenario.Scenario) ([]scenario.Scenario, er
 	if c.Bool("all") || c.Bool("everyday") && len(names) == 0 || match != "" {
 		pattern, err := regexp.Compile(match)
 		if err != nil {
-			return nil, fmt.Errorf("--match: %w", err)
+			return nil, fmt.Errorf("invalid value for --match: %w", err)
 		}
 		for _, s := range collection(c) {
 			if pattern.MatchString(s.Name) {
@@ -117,7 +117,7 @@ func find(name string) (scenario.Scenario, error) {
 	if strings.ContainsAny(name, "./") {
 		text, err := os.ReadFile(name)
 		if err != nil {
-			return scenario.Scenario{}, fmt.Errorf("read a scenario: %w", err)
+			return scenario.Scenario{}, fmt.Errorf("cannot read a scenario: %w", err)
 		}
 		return scenario.Parse(name, string(text))
 	}

@@ -51,7 +51,7 @@ type program struct {
 func (p *program) useBinary(path string, keep bool) error {
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find the path of the running solovip binary: %w", err)
+		return fmt.Errorf("cannot find the path of the running solovip binary: %w", err)
 	}
 	if path == "" {
 		path = self

@@ -58,12 +58,12 @@ func (p *program) watch(ctx context.Context, at string, progress io.Writer) (*wa
 func newWatched(ctx context.Context, at string) (*watched, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", at)
 	if err != nil {
-		return nil, fmt.Errorf("serve the status page for --page: %w", err)
+		return nil, fmt.Errorf("cannot serve the status page for --page: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "solovip-page-")
 	if err != nil {
 		_ = l.Close()
-		return nil, fmt.Errorf("serve the status page for --page: %w", err)
+		return nil, fmt.Errorf("cannot serve the status page for --page: %w", err)
 	}
 	w := &watched{dir: dir, socket: filepath.Join(dir, "page.sock"), l: l, first: make(chan struct{})}
 	go w.serve()

@@ -192,7 +192,7 @@ func (t Table) String() string {
 	return b.String()
 }
 
-// String formats the service for people: "wlc", "sh flags 110 persistent 30s but for 0xff sip".
+// String formats the service for people: "wlc", "sh flags 110 persistent 30s granularity 0xff sip".
 func (s Service) String() string {
 	out := s.Scheduler
 	if s.Flags != 0 {
@@ -202,7 +202,7 @@ func (s Service) String() string {
 		out += " persistent " + s.Persistence.String()
 	}
 	if s.Granularity != 0 {
-		out += fmt.Sprintf(" but for %#x", s.Granularity)
+		out += fmt.Sprintf(" granularity %#x", s.Granularity)
 	}
 	if s.Engine != "" {
 		out += " " + s.Engine

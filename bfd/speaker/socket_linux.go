@@ -54,11 +54,11 @@ func openSender(cfg Config, port uint16) (*sender, error) {
 		conn, err = net.ListenUDP(network, net.UDPAddrFromAddrPort(netip.AddrPortFrom(source, port)))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("open a socket for BFD packets to %v: %w", cfg.Neighbor, err)
+		return nil, fmt.Errorf("cannot open a socket for BFD packets to %v: %w", cfg.Neighbor, err)
 	}
 	s := &sender{conn, netip.AddrPortFrom(cfg.Neighbor, cfg.Port)}
 	if err = s.setHeader(cfg.TTL); err != nil {
-		return nil, fmt.Errorf("set the TTL of BFD packets to %v: %w", cfg.Neighbor, errors.Join(err, conn.Close()))
+		return nil, fmt.Errorf("cannot set the TTL of BFD packets to %v: %w", cfg.Neighbor, errors.Join(err, conn.Close()))
 	}
 	return s, nil
 }

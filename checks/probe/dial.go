@@ -31,9 +31,9 @@ func unconnected(c *virtual.Checker, err error) error {
 	if call, ok := errors.AsType[*os.SyscallError](err); ok && (call.Syscall == "socket" || call.Syscall == "bind") {
 		why = unmadeError{why}
 	} else if c.Bind.Port() != 0 && errors.Is(err, unix.EADDRNOTAVAIL) {
-		why = unmadeError{fmt.Errorf("bind_port %d: %w: give each check of this server its own port", c.Bind.Port(), why)}
+		why = unmadeError{fmt.Errorf("cannot use bind_port %d: %w: give each check of this server its own port", c.Bind.Port(), why)}
 	}
-	return fmt.Errorf("connect %s: %w", c.Target, why)
+	return fmt.Errorf("cannot connect to %s: %w", c.Target, why)
 }
 
 // dialer returns the dialer for dial.
@@ -74,28 +74,28 @@ func prepare(c virtual.Checker, fd int) error {
 func setOptions(c virtual.Checker, fd int) error {
 	if c.Iface != "" {
 		if err := unix.BindToDevice(fd, c.Iface); err != nil {
-			return fmt.Errorf("bind_if %s: %w", c.Iface, hint(err))
+			return fmt.Errorf("cannot use bind_if %s: %w", c.Iface, hint(err))
 		}
 	}
 	if c.FWMark != 0 {
 		if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_MARK, int(c.FWMark)); err != nil {
-			return fmt.Errorf("fwmark %d: %w", c.FWMark, hint(err))
+			return fmt.Errorf("cannot set fwmark %d: %w", c.FWMark, hint(err))
 		}
 	}
 	if c.Bind.Port() != 0 {
 		// Checks of other servers may use the same port.
 		if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
-			return fmt.Errorf("SO_REUSEADDR: %w", err)
+			return fmt.Errorf("cannot set SO_REUSEADDR: %w", err)
 		}
 		// End the connection with a reset. After a normal close the kernel can refuse the same pair of ports for a minute.
 		if err := unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1}); err != nil {
-			return fmt.Errorf("SO_LINGER: %w", err)
+			return fmt.Errorf("cannot set SO_LINGER: %w", err)
 		}
 	} else if c.Bind.Addr().IsValid() {
 		// Let the kernel choose the port when the target is known. Otherwise checks of many targets from one
 		// address would use up its ports.
 		if err := unix.SetsockoptInt(fd, unix.SOL_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1); err != nil {
-			return fmt.Errorf("IP_BIND_ADDRESS_NO_PORT: %w", err)
+			return fmt.Errorf("cannot set IP_BIND_ADDRESS_NO_PORT: %w", err)
 		}
 	}
 	return nil

@@ -33,7 +33,7 @@ func (w fileWatcher) Watch(ctx context.Context, report func(Outcome)) {
 	w.files.Watch(ctx, numberfile.File{Path: f.Path, Init: f.Init, Overwrite: f.Overwrite}, w.log, func(number int, err error) {
 		is := fileOutcome(w.check, int64(number))
 		if err != nil {
-			is = failed(unmadeError{fmt.Errorf("file %s: %w", f.Path, err)})
+			is = failed(unmadeError{fmt.Errorf("cannot get a number from the file %s: %w", f.Path, err)})
 		}
 		if told == nil || *told != is {
 			told = &is

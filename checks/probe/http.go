@@ -29,7 +29,7 @@ func newHTTP(c virtual.Checker, check virtual.HTTPCheck) (Prober, error) {
 	if p.url.Regex != nil {
 		var err error
 		if p.regex, err = pcre.Compile(p.url.Regex.Source); err != nil {
-			return nil, fmt.Errorf("regex of %s: %w", p.url, err)
+			return nil, fmt.Errorf("cannot compile the regex of %s: %w", p.url, err)
 		}
 	}
 	return p, nil

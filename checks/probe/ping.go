@@ -25,7 +25,7 @@ type pingProber struct{ c virtual.Checker }
 
 func (p pingProber) Probe(ctx context.Context) Outcome {
 	if err := ping(ctx, p.c); err != nil {
-		return failed(fmt.Errorf("ping %s: %w", p.c.Target.Addr(), err))
+		return failed(fmt.Errorf("cannot ping %s: %w", p.c.Target.Addr(), err))
 	}
 	return Outcome{OK: true}
 }
@@ -124,7 +124,7 @@ func pingConnect(fd int, c virtual.Checker) error {
 	}
 	if from := c.Bind.Addr(); from.IsValid() {
 		if err := unix.Bind(fd, sockaddr(from)); err != nil {
-			return unmadeError{fmt.Errorf("bindto %s: %w", from, err)}
+			return unmadeError{fmt.Errorf("cannot use bindto %s: %w", from, err)}
 		}
 	}
 	return unix.Connect(fd, sockaddr(c.Target.Addr()))

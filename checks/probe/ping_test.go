@@ -29,10 +29,10 @@ func TestPing(t *testing.T) {
 				{"IPv4", virtual.Checker{}, ""},
 				{"IPv6", virtual.Checker{Target: netip.MustParseAddrPort("[2001:db8::1]:0")}, ""},
 				{"bindto", virtual.Checker{Bind: netip.MustParseAddrPort("10.0.0.2:0")}, ""},
-				{"an address of another host", virtual.Checker{Bind: netip.MustParseAddrPort("10.0.0.3:0")}, "bindto 10.0.0.3: cannot assign requested address"},
+				{"an address of another host", virtual.Checker{Bind: netip.MustParseAddrPort("10.0.0.3:0")}, "cannot use bindto 10.0.0.3: cannot assign requested address"},
 				{"an address on a link", virtual.Checker{Target: netip.MustParseAddrPort("[fe80::2%d0]:0")}, ""},
 				{"bind_if", virtual.Checker{Target: netip.MustParseAddrPort("[fe80::2]:0"), Iface: "d0"}, ""},
-				{"no such interface", virtual.Checker{Iface: "nosuch0"}, "bind_if nosuch0: no such device"},
+				{"no such interface", virtual.Checker{Iface: "nosuch0"}, "cannot use bind_if nosuch0: no such device"},
 			} {
 				tt.c.Check = virtual.PingCheck{}
 				if !tt.c.Target.IsValid() {
@@ -40,11 +40,11 @@ func TestPing(t *testing.T) {
 				}
 				t.Log(tt.name)
 				got := attempt(t, tt.c)
-				if got.Unknown != strings.HasPrefix(tt.why, "bind") { // such a request was never sent
+				if got.Unknown != strings.HasPrefix(tt.why, "cannot use bind") { // such a request was never sent
 					t.Errorf("%+v", got)
 				}
 				got.Unknown = false
-				verdict(t, got, "ping "+tt.c.Target.Addr().String(), tt.why)
+				verdict(t, got, "cannot ping "+tt.c.Target.Addr().String(), tt.why)
 			}
 		})
 	}

@@ -66,7 +66,7 @@ const (
 func NewPoller() (*Poller, error) {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("create an epoll instance for the health checks: %w", err)
+		return nil, fmt.Errorf("cannot create an epoll instance for the health checks: %w", err)
 	}
 	return &Poller{epoll: epoll, running: map[int32]*Attempt{}}, nil
 }

@@ -19,7 +19,7 @@ type Outcome struct {
 	// Unknown means that the attempt was not made, because of something on this host: a program or an interface does not
 	// exist. So it says nothing about the server.
 	Unknown bool
-	Why     string     // the reason of a failure, for people: "connect 10.0.0.1:80: connection refused"
+	Why     string     // the reason of a failure, for people: "cannot connect to 10.0.0.1:80: connection refused"
 	Adjust  lvs.Adjust // a change of the weight; only with OK
 }
 

@@ -99,7 +99,7 @@ func authorities(file string) (*x509.CertPool, error) {
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("ca: %w", err)
+		return nil, fmt.Errorf("cannot read the file set with ca: %w", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
@@ -113,18 +113,18 @@ func certificate(files virtual.SSL) (tls.Certificate, error) {
 	files.Key = cmp.Or(files.Key, files.Certificate)
 	chain, err := os.ReadFile(files.Certificate)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("certificate: %w", err)
+		return tls.Certificate{}, fmt.Errorf("cannot read the certificate: %w", err)
 	}
 	key, err := os.ReadFile(files.Key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("key: %w", err)
+		return tls.Certificate{}, fmt.Errorf("cannot read the key: %w", err)
 	}
 	if key, err = unlock(key, files.Password); err != nil {
-		return tls.Certificate{}, fmt.Errorf("key %s: %w", files.Key, err)
+		return tls.Certificate{}, fmt.Errorf("cannot use the key %s: %w", files.Key, err)
 	}
 	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("certificate %s with key %s: %w", files.Certificate, files.Key, err)
+		return tls.Certificate{}, fmt.Errorf("cannot use the certificate %s with key %s: %w", files.Certificate, files.Key, err)
 	}
 	return pair, nil
 }
@@ -144,7 +144,7 @@ func unlock(text []byte, password string) ([]byte, error) {
 		case x509.IsEncryptedPEMBlock(block): //nolint:staticcheck // weak, but existing files use it
 			der, err := x509.DecryptPEMBlock(block, []byte(password)) //nolint:staticcheck // as above
 			if err != nil || !isKey(der) {                            // a wrong password seems to fit in one of 256 cases
-				return nil, errors.New("cannot be decrypted: the password is wrong, or the file is damaged")
+				return nil, errors.New("the key cannot be decrypted: the password is wrong, or the file is damaged")
 			}
 			block = &pem.Block{Type: block.Type, Bytes: der}
 		}
@@ -167,7 +167,7 @@ func (e alertError) Unwrap() error { return e.error }
 
 // handshakeError words an error of secure.
 func handshakeError(target netip.AddrPort, err error, verifies bool) error {
-	worded := fmt.Errorf("TLS with %s: %w", target, withRemedy(bare(err), verifies))
+	worded := fmt.Errorf("cannot negotiate TLS with %s: %w", target, withRemedy(bare(err), verifies))
 	op, ofNetwork := errors.AsType[*net.OpError](err)
 	if ofNetwork && op.Op == "remote error" { // package tls has no other mark for an alert
 		return alertError{worded}

@@ -32,7 +32,8 @@ func TestWrongPasswordThatFits(t *testing.T) {
 			continue
 		}
 		_, err := certificate(virtual.SSL{Certificate: filepath.Join(dir, "client.pem"), Key: key, Password: password})
-		if want := "client-locked.key: cannot be decrypted: the password is wrong"; err == nil || !strings.Contains(err.Error(), want) {
+		want := "client-locked.key: the key cannot be decrypted: the password is wrong"
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("password %q: %v, want %q", password, err, want)
 		}
 		return
@@ -46,7 +47,8 @@ func TestCertificateOfAnotherKey(t *testing.T) {
 	makeCertificates(t, dir)
 	files := virtual.SSL{Certificate: filepath.Join(dir, "client.pem"), Key: filepath.Join(dir, "server-key.pem")}
 	_, err := certificate(files)
-	if want := fmt.Sprintf("certificate %s with key %s: ", files.Certificate, files.Key); err == nil || !strings.HasPrefix(err.Error(), want) {
+	want := fmt.Sprintf("cannot use the certificate %s with key %s: ", files.Certificate, files.Key)
+	if err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("%v, want %q", err, want)
 	}
 }
@@ -63,8 +65,10 @@ func TestCheckFiles(t *testing.T) {
 		"nothing given": {virtual.SSL{}, nil},
 		"all well":      {virtual.SSL{CA: ca.File, Certificate: cert, Key: key}, nil},
 		"ended":         {virtual.SSL{CA: ca.File, Certificate: old, Key: oldKey}, []string{"certificate: " + old + " expired on "}},
-		"no key":        {virtual.SSL{Certificate: cert, Key: "/nothing/key"}, []string{"key: open /nothing/key"}},
-		"none is there": {virtual.SSL{CA: "/nothing/ca", Certificate: "/nothing/cert"}, []string{"ca: open /nothing/ca", "certificate: open /nothing/cert"}},
+		"no key":        {virtual.SSL{Certificate: cert, Key: "/nothing/key"}, []string{"cannot read the key: open /nothing/key"}},
+		"none is there": {virtual.SSL{CA: "/nothing/ca", Certificate: "/nothing/cert"}, []string{
+			"cannot read the file set with ca: open /nothing/ca", "cannot read the certificate: open /nothing/cert",
+		}},
 	} {
 		found := CheckFiles(tt.files, time.Now())
 		if !slices.EqualFunc(found, tt.want, func(err error, want string) bool { return strings.HasPrefix(err.Error(), want) }) {

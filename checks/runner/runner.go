@@ -135,7 +135,7 @@ type job struct {
 func New(cfg Config) (*Runner, error) {
 	var files unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err != nil {
-		return nil, fmt.Errorf("read the limit for open files: %w", err)
+		return nil, fmt.Errorf("cannot read the limit for open files: %w", err)
 	}
 	quarter := int(min(files.Cur/4, defaultAttempts))
 	return &Runner{

@@ -128,8 +128,8 @@ func (a *Agent) status(ctx context.Context, switched *output) (State, error) {
 	case state == On || len(statusLines(out.stdout)) > 0:
 		return state, nil
 	case switched == nil:
-		return Unknown, fmt.Errorf("%w: this exit status only means off if the agent also prints \"Status: OFF\", or if action=off "+
-			"has succeeded: run the agent by hand to see what it reports", err)
+		return Unknown, fmt.Errorf("%w: this exit status proves that the node is off only if the agent also prints "+
+			"\"Status: OFF\", or if action=off has succeeded: run the agent by hand to see what it reports", err)
 	}
 	if line := complaint(out.both(), switched.both()); line != nil {
 		return Unknown, fmt.Errorf("%s action=status exited with status 2 (off), but also printed the error %.200q: fix that "+

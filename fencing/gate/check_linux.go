@@ -68,16 +68,16 @@ func (g *Gate) Check() error {
 func (g *Gate) check() error {
 	c, err := dial()
 	if err != nil {
-		return fmt.Errorf("check solovip's nftables tables: %w", err)
+		return fmt.Errorf("cannot check solovip's nftables tables: %w", err)
 	}
 	defer c.close()
 	for _, t := range g.layout.tables {
 		got, err := c.ListTableOfFamily(t.Name, t.Family)
 		switch {
 		case isNotThere(err):
-			return fmt.Errorf("check nftables table %s: %w", t.Name, ErrGone)
+			return fmt.Errorf("nftables table %s is missing: %w", t.Name, ErrGone)
 		case err != nil:
-			return fmt.Errorf("check nftables table %s: %w", t.Name, hint(err))
+			return fmt.Errorf("cannot check nftables table %s: %w", t.Name, hint(err))
 		case got.Flags != 0:
 			return fmt.Errorf("nftables table %s is switched off (dormant): %w", t.Name, ErrGone)
 		}
@@ -88,7 +88,7 @@ func (g *Gate) check() error {
 			err = ErrGone
 		}
 		if err != nil {
-			return fmt.Errorf("check nftables set %s: %w", l.set.Name, err)
+			return fmt.Errorf("cannot check nftables set %s: %w", l.set.Name, err)
 		}
 		want := slices.DeleteFunc(sorted(l.memory), func(a netip.Addr) bool { return kindOf(a) != l.kind })
 		if !slices.Equal(got, want) {
@@ -133,7 +133,7 @@ func (l *layout) noteChains(c *socket) error {
 	l.intact = make([]listing, len(l.chains))
 	for i, ch := range l.chains {
 		if l.intact[i], err = c.listing(ch.chain); err != nil && !isNotThere(err) { // the next check finds one that is gone
-			return fmt.Errorf("read chain %s: %w", ch.chain.Name, err)
+			return fmt.Errorf("cannot read chain %s: %w", ch.chain.Name, err)
 		}
 	}
 	return nil
@@ -147,7 +147,7 @@ func (l *layout) checkChains(c *socket) error {
 		}
 		switch name, want := ch.chain.Name, l.intact[i]; {
 		case err != nil:
-			return fmt.Errorf("check nftables chain %s: %w", name, err)
+			return fmt.Errorf("cannot check nftables chain %s: %w", name, err)
 		case len(got.rules) != len(ch.rules):
 			return fmt.Errorf("nftables chain %s has %d rules instead of %d: %w", name, len(got.rules), len(ch.rules), ErrGone)
 		case len(want.rules) != len(ch.rules): // it was damaged before it could be noted, so there is nothing to compare with
@@ -170,7 +170,7 @@ func (l *layout) checkArmed(c *socket, deadlines map[netip.Addr]time.Time) error
 		asked := boottime.Now()
 		elements, err := c.GetSetElements(p.armed)
 		if err != nil {
-			return fmt.Errorf("check nftables set %s: %w", p.armed.Name, hint(err))
+			return fmt.Errorf("cannot check nftables set %s: %w", p.armed.Name, hint(err))
 		}
 		for _, e := range elements {
 			a, _ := p.kind.addr(e.Key) // an invalid address is not armed

@@ -79,16 +79,16 @@ func openLayout(l *layout, log *slog.Logger) (*Gate, error) {
 	g := &Gate{layout: l, log: repeats.New(log, "found"), nudged: make(chan struct{}, 1), vips: map[netip.Addr]bool{}, hushed: map[netip.Addr]bool{}, armed: map[netip.Addr]time.Time{}}
 	g.shared.members = map[netip.Addr]bool{}
 	if err := g.inherit(); err != nil {
-		return nil, fmt.Errorf("set up nftables table %s: read the existing tables: %w", table, err)
+		return nil, fmt.Errorf("cannot set up nftables table %s: cannot read the existing tables: %w", table, err)
 	}
 	var err error
 	if g.gen, err = openGeneration(); err != nil {
-		return nil, fmt.Errorf("open gate %s: %w", table, err)
+		return nil, fmt.Errorf("cannot set up nftables table %s: %w", table, err)
 	}
 	if err := install(g); err != nil {
 		g.drop()
 		_ = g.gen.socket.Close() // report the first error
-		return nil, fmt.Errorf("open gate %s: %w", table, cmp.Or(Missing(), err))
+		return nil, fmt.Errorf("cannot set up nftables table %s: %w", table, cmp.Or(Missing(), err))
 	}
 	g.gen.own = 0 // so that the first look checks the tables
 	return g, nil
@@ -99,7 +99,7 @@ func openLayout(l *layout, log *slog.Logger) (*Gate, error) {
 func (g *Gate) Guard(addrs []netip.Addr) error {
 	addrs, err := plain(addrs)
 	if err != nil {
-		return fmt.Errorf("guard: %w", err)
+		return fmt.Errorf("cannot add the VIPs to solovip's nftables rules: %w", err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -117,7 +117,7 @@ func (g *Gate) Guard(addrs []netip.Addr) error {
 		for _, a := range addrs {
 			delete(g.vips, a) // so that the next call tries again
 		}
-		return fmt.Errorf("guard %s: %w", list(addrs), err)
+		return fmt.Errorf("cannot add %s to solovip's nftables rules: %w", list(addrs), err)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (g *Gate) Guard(addrs []netip.Addr) error {
 func (g *Gate) Hush(addrs []netip.Addr) error {
 	addrs, err := plain(addrs)
 	if err != nil {
-		return fmt.Errorf("hush: %w", err)
+		return fmt.Errorf("cannot block ARP and neighbour discovery for the VIPs in nftables: %w", err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -145,7 +145,7 @@ func (g *Gate) Hush(addrs []netip.Addr) error {
 	})
 	if err != nil {
 		g.hushed = before // so that the next call tries again
-		return fmt.Errorf("hush %s: %w", list(addrs), err)
+		return fmt.Errorf("cannot block ARP and neighbour discovery for %s in nftables: %w", list(addrs), err)
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func (g *Gate) Hush(addrs []netip.Addr) error {
 func (g *Gate) Unguard(addrs []netip.Addr) error {
 	addrs, err := plain(addrs)
 	if err != nil {
-		return fmt.Errorf("unguard: %w", err)
+		return fmt.Errorf("cannot remove the VIPs from solovip's nftables rules: %w", err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -167,7 +167,7 @@ func (g *Gate) Unguard(addrs []netip.Addr) error {
 		return errors.Join(g.remove(c, addrs, vipsOf, 0), g.remove(c, addrs, armedOf, minHold))
 	})
 	if err != nil {
-		return fmt.Errorf("unguard %s: %w", list(addrs), err)
+		return fmt.Errorf("cannot remove %s from solovip's nftables rules: %w", list(addrs), err)
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func (g *Gate) Unguard(addrs []netip.Addr) error {
 func (g *Gate) Arm(until time.Time, addrs []netip.Addr) error {
 	addrs, err := plain(addrs)
 	if err != nil {
-		return fmt.Errorf("arm: %w", err)
+		return fmt.Errorf("cannot unblock the VIPs in nftables: %w", err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -236,13 +236,13 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 			}
 		}
 		if err != nil {
-			return fmt.Errorf("arm %s: %w", list(addrs), err)
+			return fmt.Errorf("cannot unblock %s in nftables: %w", list(addrs), err)
 		}
 		if boottime.Now().Sub(start) <= slack {
 			return nil
 		}
 	}
-	return errors.Join(fmt.Errorf("arm %s: %w", list(addrs), ErrLate), g.shut(addrs))
+	return errors.Join(fmt.Errorf("cannot unblock %s in nftables: %w", list(addrs), ErrLate), g.shut(addrs))
 }
 
 // firstDeadline returns when the first of the VIPs is shut; if none is armed, an instant that does not come.
@@ -319,7 +319,7 @@ func (g *Gate) arm(left time.Duration, until time.Time, addrs, ticket []netip.Ad
 func (g *Gate) Shut(addrs []netip.Addr) error {
 	addrs, err := plain(addrs)
 	if err != nil {
-		return fmt.Errorf("shut: %w", err)
+		return fmt.Errorf("cannot block the VIPs in nftables: %w", err)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -334,7 +334,7 @@ func (g *Gate) shut(addrs []netip.Addr) error {
 		return g.remove(c, addrs, armedOf, minHold)
 	})
 	if err != nil {
-		return fmt.Errorf("shut %s: %w", list(addrs), err)
+		return fmt.Errorf("cannot block %s in nftables: %w", list(addrs), err)
 	}
 	return nil
 }
@@ -347,7 +347,7 @@ func (g *Gate) Restore() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if err := g.rebuild(); err != nil {
-		return fmt.Errorf("restore solovip's nftables tables: %w", err)
+		return fmt.Errorf("cannot restore solovip's nftables tables: %w", err)
 	}
 	return nil
 }
@@ -364,7 +364,7 @@ func (g *Gate) Close() error {
 	_ = g.gen.socket.Close() // an error changes nothing
 	c, err := dial()
 	if err != nil {
-		return fmt.Errorf("remove solovip's nftables tables: %w", err)
+		return fmt.Errorf("cannot remove solovip's nftables tables: %w", err)
 	}
 	defer c.close()
 	for _, t := range g.layout.tables {
@@ -372,7 +372,7 @@ func (g *Gate) Close() error {
 		c.DelTable(t)
 	}
 	if err := c.flush(); err != nil {
-		return fmt.Errorf("remove solovip's nftables tables: %w", err)
+		return fmt.Errorf("cannot remove solovip's nftables tables: %w", err)
 	}
 	return nil
 }
@@ -521,7 +521,7 @@ func (g *Gate) eachSetFor(addrs []netip.Addr, timeout func(netip.Addr) time.Dura
 		}
 		for _, portion := range p.elements(addrs, timeout) {
 			if err := do(of(p), portion); err != nil {
-				return fmt.Errorf("set %s: %w", of(p).Name, err)
+				return fmt.Errorf("cannot update nftables set %s: %w", of(p).Name, err)
 			}
 		}
 	}

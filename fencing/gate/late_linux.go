@@ -30,7 +30,7 @@ var ErrBusy = errors.New("this machine is too busy")
 func (g *Gate) Late(ctx context.Context) (time.Duration, error) {
 	s, err := dial()
 	if err != nil {
-		return 0, fmt.Errorf("measure how quickly nftables blocks an expired VIP: %w", err)
+		return 0, fmt.Errorf("cannot measure how quickly nftables blocks an expired VIP: %w", err)
 	}
 	defer s.close()
 	var all []time.Duration
@@ -40,13 +40,13 @@ func (g *Gate) Late(ctx context.Context) (time.Duration, error) {
 			continue
 		}
 		if err != nil {
-			return 0, fmt.Errorf("measure how quickly nftables blocks an expired VIP: %w", err)
+			return 0, fmt.Errorf("cannot measure how quickly nftables blocks an expired VIP: %w", err)
 		}
 		if all = append(all, late); len(all) == lateRounds {
 			return slices.Max(all), nil
 		}
 	}
-	return 0, fmt.Errorf("measure how quickly nftables blocks an expired VIP: %w", ErrBusy)
+	return 0, fmt.Errorf("cannot measure how quickly nftables blocks an expired VIP: %w", ErrBusy)
 }
 
 // lateProbe returns the address that Late arms. No host has it: RFC 7600 section 4.8.

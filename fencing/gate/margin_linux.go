@@ -16,14 +16,14 @@ func (g *Gate) Margins() (map[netip.Addr]time.Duration, error) {
 	before := g.deadlines()
 	s, err := dial()
 	if err != nil {
-		return nil, fmt.Errorf("read the VIPs' timeouts from nftables: %w", err)
+		return nil, fmt.Errorf("cannot read the VIPs' timeouts from nftables: %w", err)
 	}
 	defer s.close()
 	margins := map[netip.Addr]time.Duration{}
 	for _, p := range g.layout.pairs { // IPv4 addresses are in two tables, and the later end counts
 		elements, err := s.GetSetElements(p.armed)
 		if err != nil {
-			return nil, fmt.Errorf("read the VIPs' timeouts from nftables: %w", hint(err))
+			return nil, fmt.Errorf("cannot read the VIPs' timeouts from nftables: %w", hint(err))
 		}
 		now := boottime.Now()
 		for _, e := range elements {

@@ -68,7 +68,7 @@ func (r *Routed) Set(claim string, addrs []netip.Addr) error {
 		err = r.transact(r.install)
 	}
 	if err != nil {
-		return fmt.Errorf("set up the nftables rules for no_accept on %s: %w", list(addrs), err)
+		return fmt.Errorf("cannot set up the nftables rules for no_accept on %s: %w", list(addrs), err)
 	}
 	return nil
 }

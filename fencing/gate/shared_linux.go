@@ -55,7 +55,7 @@ func (g *Gate) Prolong(until time.Time, addrs []netip.Addr) error {
 	}
 	wanted, err := plain(addrs)
 	if err != nil {
-		return fmt.Errorf("arm: %w", err)
+		return fmt.Errorf("cannot unblock the VIPs in nftables: %w", err)
 	}
 	if err := g.armable(wanted); err != nil {
 		return err
@@ -100,7 +100,7 @@ func (g *Gate) armAlone(until time.Time, addrs []netip.Addr) error {
 		return nil
 	}
 	if err := g.commitWithout(addrs, func(*socket) error { return nil }); err != nil {
-		return fmt.Errorf("arm %s: %w", list(addrs), err)
+		return fmt.Errorf("cannot unblock %s in nftables: %w", list(addrs), err)
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (g *Gate) join(addrs []netip.Addr) error {
 		return errors.Join(g.eachSet(addrs, 0, sharedOf, c.SetAddElements), g.remove(c, addrs, armedOf, minHold))
 	})
 	if err != nil {
-		return fmt.Errorf("arm %s: %w", list(addrs), err)
+		return fmt.Errorf("cannot unblock %s in nftables: %w", list(addrs), err)
 	}
 	for _, a := range addrs {
 		g.shared.members[a] = true

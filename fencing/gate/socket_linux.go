@@ -42,7 +42,7 @@ func dial() (*socket, error) {
 		return raw.SetReadDeadline(time.Now().Add(answerLimit))
 	}))
 	if err != nil {
-		return nil, fmt.Errorf("open a netlink socket: %w", hint(err))
+		return nil, fmt.Errorf("cannot open a netlink socket: %w", hint(err))
 	}
 	s.Conn = c
 	return s, nil

@@ -36,7 +36,7 @@ type generation struct {
 func openGeneration() (generation, error) {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_NETFILTER)
 	if err != nil {
-		return generation{}, fmt.Errorf("open a netlink socket: %w", hint(err))
+		return generation{}, fmt.Errorf("cannot open a netlink socket: %w", hint(err))
 	}
 	return generation{socket: os.NewFile(uintptr(fd), "nftables generation")}, nil
 }
@@ -62,11 +62,11 @@ func (g *generation) now() (uint32, error) {
 	var buffer [256]byte
 	answer, err := g.ask(buffer[:])
 	if err != nil {
-		return 0, fmt.Errorf("request the generation ID of the nftables ruleset: %w", err)
+		return 0, fmt.Errorf("cannot request the generation ID of the nftables ruleset: %w", err)
 	}
 	ad, err := netlink.NewAttributeDecoder(answer[generationHeaders:])
 	if err != nil {
-		return 0, fmt.Errorf("read the generation ID of the nftables ruleset: %w", err)
+		return 0, fmt.Errorf("cannot read the generation ID of the nftables ruleset: %w", err)
 	}
 	ad.ByteOrder = binary.BigEndian
 	for ad.Next() {
@@ -106,12 +106,12 @@ func (g *generation) ask(buffer []byte) ([]byte, error) {
 func (g *Gate) Watch(ctx context.Context) error {
 	tick, err := boottime.NewTimer() // a timer of package time wakes two threads, and each of them twice
 	if err != nil {
-		return fmt.Errorf("watch solovip's nftables tables for changes: %w", err)
+		return fmt.Errorf("cannot watch solovip's nftables tables for changes: %w", err)
 	}
 	defer tick.Close()
 	for {
 		if err := tick.Set(boottime.Now().Add(lookInterval(g))); err != nil {
-			return fmt.Errorf("watch solovip's nftables tables for changes: %w", err)
+			return fmt.Errorf("cannot watch solovip's nftables tables for changes: %w", err)
 		}
 		select {
 		case <-ctx.Done():

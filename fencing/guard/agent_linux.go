@@ -49,7 +49,7 @@ func (c agent) monitor(ctx context.Context, interval time.Duration) (ocf.Code, e
 	err := run(ctx, c.cfg.Status.Args, c.cfg.timed(ctx, c.env(), interval), c.output("status"))
 	code, exited := exitCode(err)
 	if !exited {
-		return ocf.Failed, fmt.Errorf("monitor: %w", err)
+		return ocf.Failed, fmt.Errorf("the OCF agent's monitor action failed: %w", err)
 	}
 	return ocf.Code(code), nil
 }
@@ -64,9 +64,9 @@ func (c agent) monitored(ctx context.Context) (State, error) {
 	case code == ocf.NotRunning:
 		return Stopped, nil
 	case code == ocf.Failed || code == ocf.FailedPromoted:
-		return Running, fmt.Errorf("%w: monitor: %w", errPartly, code)
+		return Running, fmt.Errorf("%w: the OCF agent's monitor action returned %w", errPartly, code)
 	default:
-		return Unknown, fmt.Errorf("monitor: %w", code)
+		return Unknown, fmt.Errorf("the OCF agent's monitor action returned %w", code)
 	}
 }
 
@@ -90,7 +90,7 @@ func (agent) watched() bool { return true }
 func (c agent) probe(ctx context.Context, interval time.Duration) error {
 	code, err := c.monitor(ctx, interval)
 	if err == nil && !code.Runs() {
-		return fmt.Errorf("monitor: %w", code)
+		return fmt.Errorf("the OCF agent's monitor action returned %w", code)
 	}
 	return err
 }

@@ -53,7 +53,7 @@ func newCgroup(parent, name, mark string) (cgroup, error) {
 		_ = os.Remove(dir)
 	}
 	if err := os.Mkdir(prefix+mark, 0o755); err != nil {
-		return "", fmt.Errorf("make a cgroup: %w", err)
+		return "", fmt.Errorf("cannot create a cgroup: %w", err)
 	}
 	return cgroup(prefix + mark), nil
 }

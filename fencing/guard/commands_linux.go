@@ -25,7 +25,7 @@ var (
 	errNoStatus = errors.New("there is no status command that could tell whether the service is running")
 
 	// errHangs wraps the error of a status command that has not ended in time.
-	errHangs = errors.New("status command")
+	errHangs = errors.New("the status command timed out")
 
 	// errNoStop is used as the result of the stop command if there is none.
 	errNoStop = errors.New("there is no stop command")
@@ -196,7 +196,7 @@ func (c *commands) ownState(ctx context.Context) (State, error) {
 	members, doubtful, at, err := c.look()
 	switch {
 	case err != nil:
-		return Unknown, fmt.Errorf("list the service's processes: %w", err)
+		return Unknown, fmt.Errorf("cannot list the service's processes: %w", err)
 	case len(members) > 0:
 		return Running, nil
 	case len(doubtful) > 0:
@@ -236,7 +236,7 @@ func stateBy(err error) (State, error) {
 	case !ok && errors.Is(err, context.DeadlineExceeded):
 		return Unknown, fmt.Errorf("%w: %w", errHangs, err)
 	case !ok:
-		return Unknown, fmt.Errorf("status command: %w", err)
+		return Unknown, fmt.Errorf("the status command failed: %w", err)
 	case code == 0:
 		return Running, nil
 	case code == 4, cannotRun(code):

@@ -160,7 +160,7 @@ func (c containers) inspect(ctx context.Context, ids []string) (found []containe
 		return nil, err
 	}
 	if err := json.Unmarshal([]byte(out), &found); err != nil {
-		return nil, fmt.Errorf("parse the output of %s container inspect: %w", c.program()[0], err)
+		return nil, fmt.Errorf("cannot parse the output of %s container inspect: %w", c.program()[0], err)
 	}
 	for i := range found {
 		found[i].Name = strings.TrimPrefix(found[i].Name, "/")

@@ -113,7 +113,7 @@ func (f *family) grouped() ([]process, error) {
 	for range tries {
 		pids, err := f.group.visiblePIDs()
 		if err != nil {
-			return nil, fmt.Errorf("list the processes in the service's cgroup: %w", err)
+			return nil, fmt.Errorf("cannot list the processes in the service's cgroup: %w", err)
 		}
 		if slices.Equal(pids, before) {
 			return nil, nil
@@ -285,7 +285,7 @@ func parseStat(s string) (process, error) {
 	ticks, err3 := strconv.ParseUint(f[start], 10, 64)
 	up, err4 := strconv.Atoi(f[parent])
 	if err := errors.Join(err0, err1, err2, err3, err4); err != nil {
-		return process{}, fmt.Errorf("process status: %w", err)
+		return process{}, fmt.Errorf("cannot parse a line from /proc/PID/stat: %w", err)
 	}
 	// The state is that of the first thread. It may have ended while others go on, or hang in a write.
 	dead := (f[state] == "Z" || f[state] == "X") && (f[threads] == "0" || f[threads] == "1")

@@ -175,7 +175,7 @@ func New(cfg Config) (*Guard, error) {
 	case errors.Is(err, errDamaged):
 		cfg.Logger.Error("solovip's record of a guarded service in the run directory is damaged; searching for its processes", "err", err)
 	case err != nil && !errors.Is(err, os.ErrNotExist):
-		return nil, fmt.Errorf("guard %s: read its run file: %w", cfg.Name, err)
+		return nil, fmt.Errorf("guard %s: cannot read its run file: %w", cfg.Name, err)
 	case rec != nil && rec.Systemd != cfg.Systemd:
 		return nil, fmt.Errorf("guard %s: the service was started with a different systemd setting than the configuration now has "+
 			"(another unit, or commands instead of a unit, or the reverse): stop the service first", cfg.Name)
@@ -318,7 +318,7 @@ func (g *Guard) stop(ctx context.Context, l limit) error {
 	defer done()
 	g.standing.CompareAndSwap(uint32(isUpAndWatched), uint32(isNew))
 	if err := g.driver.stop(ctx, l); err != nil {
-		return fmt.Errorf("stop guard %s: %w", g.name, err)
+		return fmt.Errorf("cannot stop guard %s: %w", g.name, err)
 	}
 	return nil
 }
@@ -330,7 +330,7 @@ func (g *Guard) Kill(ctx context.Context) error {
 	defer done()
 	g.standing.CompareAndSwap(uint32(isUpAndWatched), uint32(isNew))
 	if err := g.driver.kill(ctx); err != nil {
-		return fmt.Errorf("kill guard %s: %w", g.name, err)
+		return fmt.Errorf("cannot kill guard %s: %w", g.name, err)
 	}
 	if g.left != "" {
 		return unmark(g.left)

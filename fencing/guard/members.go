@@ -131,7 +131,7 @@ func survey(ctx context.Context, c Units, name string) (*service, error) {
 		m := &s.members[i]
 		var err error
 		if m.properties, err = c.GetAllPropertiesContext(ctx, m.name); err != nil {
-			return nil, fmt.Errorf("ask systemd for the state of %s: %w", m.name, err)
+			return nil, fmt.Errorf("cannot ask systemd for the state of %s: %w", m.name, err)
 		}
 		m.name = cmp.Or(property[string](m.properties, "Id"), m.name)
 		wanted = append(wanted, m.units("Wants", "Requires", "BindsTo", "Upholds")...)
@@ -168,7 +168,7 @@ func (s *service) partsOf(ctx context.Context, c Units, m member) ([]string, err
 			p, err := c.GetAllPropertiesContext(ctx, name)
 			switch {
 			case err != nil:
-				return nil, fmt.Errorf("ask systemd for the state of %s: %w", name, err)
+				return nil, fmt.Errorf("cannot ask systemd for the state of %s: %w", name, err)
 			case property[bool](p, "StopWhenUnneeded"):
 				parts = append(parts, name)
 			case path.Ext(name) == ".service":
@@ -185,7 +185,7 @@ func (s *service) partsOf(ctx context.Context, c Units, m member) ([]string, err
 	// A unit without processes stands for the instances of the template that has its name.
 	instances, err := lister.ListUnitsByPatternsContext(ctx, nil, []string{strings.TrimSuffix(m.name, path.Ext(m.name)) + "@*.service"})
 	if err != nil {
-		return nil, fmt.Errorf("ask systemd for the instances of %s: %w", m.name, err)
+		return nil, fmt.Errorf("cannot ask systemd for the instances of %s: %w", m.name, err)
 	}
 	for _, one := range instances {
 		parts = append(parts, one.Name)
@@ -210,7 +210,7 @@ func (s *service) look(ctx context.Context, c Units) (states, error) {
 		err = fmt.Errorf("systemd returned the state of %d units, but %d were requested", len(all), len(s.members))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("ask systemd for the state of %s: %w", name, err)
+		return nil, fmt.Errorf("cannot ask systemd for the state of %s: %w", name, err)
 	}
 	return all, nil
 }

@@ -101,7 +101,8 @@ func loadRecord(file string) (*record, error) {
 	}
 	if err != nil {
 		aside, asideErr := durable.SetAside(file)
-		return nil, errors.Join(fmt.Errorf("run file %s: %w, and has been moved to %s: %w", file, errDamaged, aside, err), asideErr)
+		return nil, errors.Join(fmt.Errorf("cannot use the run file %s: %w, and has been moved to %s: %w",
+			file, errDamaged, aside, err), asideErr)
 	}
 	boot, err := bootID()
 	if err != nil {
@@ -137,10 +138,10 @@ func (r *record) save(file string) error {
 		err = json.Indent(&text, append(b, '\n'), "", "  ")
 	}
 	if err != nil {
-		return fmt.Errorf("write the run file %s: %w", file, err)
+		return fmt.Errorf("cannot write the run file %s: %w", file, err)
 	}
 	if err := durable.Replace(file, text.Bytes(), 0o600); err != nil {
-		return fmt.Errorf("write the run file: %w", err)
+		return fmt.Errorf("cannot write the run file: %w", err)
 	}
 	return nil
 }
@@ -165,7 +166,7 @@ func forget(file string) error {
 	_ = os.Remove(groupsOf(file))
 	_ = os.Remove(cagesOf(file))
 	if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("remove the run file: %w", err)
+		return fmt.Errorf("cannot remove the run file: %w", err)
 	}
 	return nil
 }
@@ -182,7 +183,7 @@ func outputOf(file string) string { return strings.TrimSuffix(file, fileSuffix) 
 func Adopt(runDir string, names []string, units func(context.Context) (Units, error), log *slog.Logger) ([]*Guard, error) {
 	files, err := filepath.Glob(filepath.Join(escapeGlob(runDir), filePrefix+"*"+fileSuffix))
 	if err != nil {
-		return nil, fmt.Errorf("look for run files of guards: %w", err)
+		return nil, fmt.Errorf("cannot look for run files of guards: %w", err)
 	}
 	for _, name := range names {
 		files = append(files, runFile(runDir, name))
@@ -201,7 +202,8 @@ func Adopt(runDir string, names []string, units func(context.Context) (Units, er
 		if damaged := errors.Is(err, errDamaged); damaged || errors.Is(err, os.ErrNotExist) {
 			if rec, err = seek(file); rec == nil && err == nil {
 				if damaged {
-					errs = append(errs, fmt.Errorf("no processes found for the damaged run file %s: the service may be a systemd unit, or its processes cannot be recognised", file))
+					errs = append(errs, fmt.Errorf("the run file %s is damaged, and solovip found no process of its guarded "+
+						"service: either the service is a systemd unit, or its processes cannot be recognised", file))
 				}
 				continue
 			}
@@ -218,7 +220,7 @@ func Adopt(runDir string, names []string, units func(context.Context) (Units, er
 			}, rec)
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("adopt a guard: %w", err))
+			errs = append(errs, fmt.Errorf("cannot adopt a guarded service of the previous run: %w", err))
 			continue
 		}
 		g.left, guards = promotedMark(file), append(guards, g)

@@ -105,12 +105,12 @@ func (r *role) asked(ctx context.Context) (State, error) {
 		case code.Runs() || code == ocf.NotRunning:
 			return Stopped, nil
 		default:
-			return Unknown, fmt.Errorf("monitor: %w", code)
+			return Unknown, fmt.Errorf("the OCF agent's monitor action returned %w", code)
 		}
 	}
 	said, err := runSaying(ctx, slog.New(slog.DiscardHandler), "role", r.cfg.Stateful.Role.Args, r.env())
 	if r.warning.Store(warningIn(r.cfg.Name, said)); err != nil {
-		return Unknown, fmt.Errorf("role command: %w", explain(ctx, err, said))
+		return Unknown, fmt.Errorf("the role command failed: %w", explain(ctx, err, said))
 	}
 	for _, line := range said {
 		if word := strings.ToLower(strings.TrimSpace(line)); slices.Contains(primaries, word) {

@@ -38,7 +38,7 @@ func seek(file string) (*record, error) {
 	}
 	rec := &record{Name: name, Boot: boot, Phase: phaseBackground, StopTimeout: defaultStop}
 	if err := errors.Join(rec.seekSession(markOf(file)), rec.seekCgroup(markOf(file))); err != nil {
-		return nil, fmt.Errorf("search for the service's processes: %w", err)
+		return nil, fmt.Errorf("cannot search for the service's processes: %w", err)
 	}
 	if rec.PID == 0 && rec.Cgroup == "" {
 		return nil, nil //nolint:nilnil // nothing found

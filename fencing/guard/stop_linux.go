@@ -225,7 +225,7 @@ func (c *commands) verify(stopErr, killErr error) error {
 		err = errors.New("a part of the service may still be running")
 	}
 	if stopErr != nil && !errors.Is(stopErr, errNoStop) {
-		err = fmt.Errorf("%w; stop command: %w", err, stopErr)
+		err = fmt.Errorf("%w; the stop command failed: %w", err, stopErr)
 	}
 	return errors.Join(fmt.Errorf("solovip cannot verify that the service has stopped: %w", err), killErr)
 }

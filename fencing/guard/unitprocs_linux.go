@@ -21,7 +21,7 @@ func (m member) grouped() ([]process, error) {
 	for _, root := range unitRoots() {
 		more, err := cgroup(filepath.Join(root, group)).pids()
 		if err != nil {
-			return nil, fmt.Errorf("look for processes of %s: %w", m.name, err)
+			return nil, fmt.Errorf("cannot look for processes of %s: %w", m.name, err)
 		}
 		pids = append(pids, more...)
 	}

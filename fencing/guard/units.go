@@ -114,7 +114,7 @@ func (u *unit) toStart() limit {
 func (u *unit) with(ctx context.Context, do func(Units) error) error {
 	c, err := u.cfg.Units(ctx)
 	if err != nil {
-		return fmt.Errorf("connect to systemd: %w", wait.Named(ctx, err))
+		return fmt.Errorf("cannot connect to systemd: %w", wait.Named(ctx, err))
 	}
 	defer c.Close()
 	return wait.Named(ctx, do(c))
@@ -199,13 +199,13 @@ func (u *unit) whole(ctx context.Context, s *service, all states) error {
 	if len(gone) == 0 && all[0].ActiveState == "active" {
 		var state State
 		if state, unknown = u.status(ctx); state == Stopped && u.cfg.Status.isSet() {
-			return fmt.Errorf("%w: the status command says that the service has stopped", errPartly)
+			return fmt.Errorf("%w: %s is active, but the status command says that the service has stopped", errPartly, u.cfg.Systemd)
 		}
 		ended, err := u.endedContainers(ctx, s)
 		gone, unknown = ended, errors.Join(unknown, err)
 	}
 	if len(gone) > 0 {
-		return fmt.Errorf("%w: %s has ended", errPartly, strings.Join(gone, ", "))
+		return fmt.Errorf("%w: %s is still active, but %s has ended", errPartly, u.cfg.Systemd, strings.Join(gone, ", "))
 	}
 	return unknown
 }

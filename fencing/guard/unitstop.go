@@ -118,7 +118,7 @@ func (e *ending) begin(ctx context.Context, c Units) (err error) {
 	if _, err := c.StopUnitContext(ctx, e.cfg.Systemd, replace, nil); err != nil {
 		// A broken unit that is not running needs no job. Its members and processes are verified like those of any other.
 		if now, unknown := e.look(ctx, c, e.s); unknown != nil || !isBroken(now[0]) {
-			return fmt.Errorf("stop %s: %w", e.cfg.Systemd, err)
+			return fmt.Errorf("cannot stop %s: %w", e.cfg.Systemd, err)
 		}
 	}
 	e.killUnits(ctx, c) // in case one was restarted in between

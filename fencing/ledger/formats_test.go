@@ -24,7 +24,7 @@ func TestLinesOfANewerRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := mustRead(t, dir)
-	const refusal = ":2: read a fencing: the data has format 99"
+	const refusal = ":2: cannot read this record of the fencing history: the data has format 99"
 	if ids(h.Records) != "1-1" || len(h.Damaged) != 0 || len(h.Refused) != 1 || !strings.Contains(h.Refused[0], refusal) {
 		t.Fatalf("records %s, damaged %v, refused %v", ids(h.Records), h.Damaged, h.Refused)
 	}

@@ -69,7 +69,7 @@ func (l *Ledger) Close() error { return explain(l.log.Close()) }
 
 func explain(err error) error {
 	if err != nil {
-		return fmt.Errorf("write the fencing history: %w", err)
+		return fmt.Errorf("cannot write the fencing history: %w", err)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (h *History) Open() map[string]fencing.Record {
 func Read(dir string) (*History, error) {
 	files, err := linelog.Read(Path(dir))
 	if err != nil {
-		return nil, fmt.Errorf("read the fencing history: %w", err)
+		return nil, fmt.Errorf("cannot read the fencing history: %w", err)
 	}
 	h := &History{lines: map[string][]byte{}}
 	at := map[string]int{}

@@ -45,7 +45,7 @@ func Run(ctx context.Context, opt Options) error {
 	}
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find the path of the solovip executable: %w", err)
+		return fmt.Errorf("cannot find the path of the solovip executable: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, self, opt.Again...)
 	cmd.Env = append(os.Environ(), roleVariable+"="+roleStage)
@@ -65,10 +65,10 @@ func Run(ctx context.Context, opt Options) error {
 	case err != nil && why != "":
 		return errors.New(why)
 	case errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("create namespaces for the test: %w: run this command as root, "+
+		return fmt.Errorf("cannot create namespaces for the test: %w: run this command as root, "+
 			"or allow ordinary users to create user namespaces", err)
 	case err != nil:
-		return fmt.Errorf("run the test in its namespaces: %w", err)
+		return fmt.Errorf("cannot run the test in its namespaces: %w", err)
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func runStage(ctx context.Context, opt Options) error {
 	defer s.eye.close()
 	conn, err := echo(ctx)
 	if err != nil {
-		return fmt.Errorf("start the UDP echo server for the test: %w", err)
+		return fmt.Errorf("cannot start the UDP echo server for the test: %w", err)
 	}
 	defer conn.Close()
 	done := make(chan struct{})
@@ -98,10 +98,10 @@ func (s *stage) sayLate(ctx context.Context, seen time.Duration) {
 		late, err = g.Late(ctx)
 	}
 	if err != nil {
-		s.say("cannot measure how late this kernel may block an expired VIP (X): %v\n", err)
+		s.say("cannot measure how late this kernel may block an expired VIP: %v\n", err)
 		return
 	}
-	s.say("this kernel may block an expired VIP up to %v late (X); with `timing auto`, a node measures this itself when it starts\n",
+	s.say("this kernel may block an expired VIP up to %v late; with `timing auto`, a node measures this itself when it starts\n",
 		quote.Duration(witness.LateBy(max(late, seen))))
 }
 
@@ -121,11 +121,11 @@ func (s *stage) build() error {
 		}
 		defer unix.Close(here)
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("create a network namespace: %w", err)
+			return fmt.Errorf("cannot create a network namespace: %w", err)
 		}
 		cable := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: eyeLink}, PeerName: stageLink, PeerNamespace: netlink.NsFd(here)}
 		if err := netlink.LinkAdd(cable); err != nil {
-			return fmt.Errorf("create a veth pair: %w", err)
+			return fmt.Errorf("cannot create a veth pair: %w", err)
 		}
 		if err := bringUp(eyeLink, eyeAddr.String()); err != nil {
 			return err
@@ -147,7 +147,7 @@ func (s *stage) build() error {
 func bringUp(name, addr string) error {
 	link, err := netlink.LinkByName(name)
 	if err != nil {
-		return fmt.Errorf("find %s: %w", name, err)
+		return fmt.Errorf("cannot find %s: %w", name, err)
 	}
 	if addr != "" {
 		a, err := netlink.ParseAddr(addr)
@@ -155,11 +155,11 @@ func bringUp(name, addr string) error {
 			return err
 		}
 		if err := netlink.AddrAdd(link, a); err != nil {
-			return fmt.Errorf("add %s to %s: %w", addr, name, err)
+			return fmt.Errorf("cannot add %s to %s: %w", addr, name, err)
 		}
 	}
 	if err := netlink.LinkSetUp(link); err != nil {
-		return fmt.Errorf("bring %s up: %w", name, err)
+		return fmt.Errorf("cannot bring %s up: %w", name, err)
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ const renewals = 4
 func (s *stage) round(ctx context.Context, number int) (figures, error) {
 	cmd, out, err := startHolder(s.opt.Again)
 	if err != nil {
-		return figures{}, fmt.Errorf("start the test process that holds the address: %w", err)
+		return figures{}, fmt.Errorf("cannot start the test process that holds the address: %w", err)
 	}
 	defer func() {
 		_ = cmd.Process.Kill()
@@ -206,7 +206,7 @@ func (s *stage) round(ctx context.Context, number int) (figures, error) {
 		return figures{}, ctx.Err()
 	}
 	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		return figures{}, fmt.Errorf("freeze the test process that holds the address: %w", err)
+		return figures{}, fmt.Errorf("cannot freeze the test process that holds the address: %w", err)
 	}
 	deadline, err := lastDeadline(lines, out)
 	if err != nil {

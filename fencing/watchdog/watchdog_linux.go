@@ -30,24 +30,24 @@ func Open(path string) (*Device, error) {
 	file, err := os.OpenFile(path, os.O_WRONLY, 0)
 	switch {
 	case errors.Is(err, unix.EBUSY):
-		return nil, fmt.Errorf("open the watchdog: %w: another process is using the device: turn off systemd's RuntimeWatchdogSec= "+
-			"for it, and stop any watchdog daemon", err)
+		return nil, fmt.Errorf("cannot open the watchdog: %w: another process is using it: "+
+			"turn off systemd's RuntimeWatchdogSec=, and stop any watchdog daemon", err)
 	case errors.Is(err, unix.ENOENT):
-		return nil, fmt.Errorf("open the watchdog: %w: load the kernel module for this machine's hardware watchdog, "+
+		return nil, fmt.Errorf("cannot open the watchdog: %w: load the kernel module for this machine's hardware watchdog, "+
 			"or softdog if there is none", err)
 	case err != nil:
-		return nil, fmt.Errorf("open the watchdog: %w", err)
+		return nil, fmt.Errorf("cannot open the watchdog: %w", err)
 	}
 	info, err := unix.IoctlGetWatchdogInfo(int(file.Fd()))
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("query %s: %w: the device is not a watchdog", path, err), file.Close())
+		return nil, errors.Join(fmt.Errorf("cannot query %s: %w: the device is not a watchdog", path, err), file.Close())
 	}
 	var st unix.Stat_t
 	_ = unix.Fstat(int(file.Fd()), &st)                                                                                                      // without its number, the device's settings count as unknown
 	drv := driver{identity: unix.ByteSliceToString(info.Identity[:]), options: info.Options, number: uint64(st.Rdev), sys: os.DirFS("/sys")} //nolint:unconvert // 32 bits on some processors
 	d := &Device{file: file, path: path, driver: drv, closing: drv.closing()}
 	if err := drv.resets(); err != nil {
-		return nil, errors.Join(fmt.Errorf("the watchdog %s (%s): %w", path, drv.identity, err), d.Disarm())
+		return nil, errors.Join(fmt.Errorf("cannot use the watchdog %s (%s): %w", path, drv.identity, err), d.Disarm())
 	}
 	return d, nil
 }
@@ -72,14 +72,14 @@ func (d *Device) SetTimeout(timeout time.Duration) (time.Duration, error) {
 	}
 	// The option bits do not tell whether this works.
 	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int(timeout/time.Second)); err != nil && !d.driver.keepsTimeout(err) {
-		return 0, fmt.Errorf("set the timeout of the watchdog %s to %v: %w", d.path, quote.Duration(timeout), err)
+		return 0, fmt.Errorf("cannot set the timeout of the watchdog %s to %v: %w", d.path, quote.Duration(timeout), err)
 	}
 	seconds, err := unix.IoctlGetInt(fd, unix.WDIOC_GETTIMEOUT)
 	if err == nil && seconds <= 0 {
 		err = fmt.Errorf("the device reports an invalid timeout of %d s: configure a different device", seconds)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("read the timeout of the watchdog %s: %w", d.path, err)
+		return 0, fmt.Errorf("cannot read the timeout of the watchdog %s: %w", d.path, err)
 	}
 	d.timeout = time.Duration(seconds) * time.Second
 	return d.timeout, d.count()
@@ -88,7 +88,7 @@ func (d *Device) SetTimeout(timeout time.Duration) (time.Duration, error) {
 // count restarts the timer by a write, which every driver supports. The ioctl is optional.
 func (d *Device) count() error {
 	if _, err := d.file.Write([]byte{0}); err != nil {
-		return fmt.Errorf("send a keepalive to the watchdog: %w", err)
+		return fmt.Errorf("cannot send a keepalive to the watchdog: %w", err)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (d *Device) Pet(by time.Time) error {
 func (d *Device) Disarm() error {
 	_, err := d.file.WriteString("V") // the magic character: closing the device now stops the timer
 	if err != nil {
-		err = fmt.Errorf("stop the watchdog %s: %w: the watchdog will reset this machine within %v",
+		err = fmt.Errorf("cannot stop the watchdog %s: %w: the watchdog will reset this machine within %v",
 			d.path, err, quote.Duration(d.timeout))
 	}
 	return errors.Join(err, d.Close())
@@ -130,7 +130,7 @@ func (d *Device) Disarm() error {
 // Close closes the device. Its timer keeps running, unless [Device.StopsOnClose].
 func (d *Device) Close() error {
 	if err := d.file.Close(); err != nil {
-		return fmt.Errorf("close the watchdog %s: %w", d.path, err)
+		return fmt.Errorf("cannot close the watchdog %s: %w", d.path, err)
 	}
 	return nil
 }

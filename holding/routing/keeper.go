@@ -84,7 +84,7 @@ func newKept(e holding.Extras) *kept {
 func New(cfg Config, left map[string]holding.Extras) (*Keeper, error) {
 	routes, err := netlink.NewHandle(unix.NETLINK_ROUTE)
 	if err != nil {
-		return nil, fmt.Errorf("open netlink socket for routes: %w", err)
+		return nil, fmt.Errorf("cannot open netlink socket for routes: %w", err)
 	}
 	k := &Keeper{
 		Config: cfg, kernel: kernel{routes, cfg.Promote}, on: map[string]*kept{}, users: map[string]int{}, lacking: map[string]bool{},

@@ -206,7 +206,7 @@ func explain(err error) error {
 	case errors.Is(err, unix.EINVAL):
 		return fmt.Errorf("%w: the route's source must be an address of this host, and its gateway must not be", err)
 	case errors.Is(err, unix.EPERM):
-		return fmt.Errorf("%w: needs CAP_NET_ADMIN", err)
+		return fmt.Errorf("%w: this needs CAP_NET_ADMIN", err)
 	}
 	return err
 }

@@ -55,7 +55,7 @@ func (k kernel) linksOf(r holding.Route) ([]int, error) {
 		}
 		link, err := k.LinkByName(h.Interface)
 		if err != nil {
-			return nil, fmt.Errorf("interface %s: %w", h.Interface, err)
+			return nil, fmt.Errorf("cannot find the interface %s: %w", h.Interface, err)
 		}
 		links[i] = link.Attrs().Index
 	}

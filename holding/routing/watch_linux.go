@@ -23,7 +23,7 @@ func (k *Keeper) Watch(ctx context.Context) error {
 		unix.RTNLGRP_IPV4_ROUTE, unix.RTNLGRP_IPV6_ROUTE, unix.RTNLGRP_IPV4_RULE, unix.RTNLGRP_IPV6_RULE,
 	}
 	if err := (netwatch.Subscription{Groups: groups, Wait: k.idle}).Follow(ctx, k.follow); err != nil {
-		return fmt.Errorf("watch routes: %w", err)
+		return fmt.Errorf("cannot watch routes: %w", err)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ type place struct {
 func New(cfg Config, left State) (*Keeper, error) {
 	kernel, err := netlink.NewHandle(unix.NETLINK_ROUTE)
 	if err != nil {
-		return nil, fmt.Errorf("open netlink socket for interfaces: %w", err)
+		return nil, fmt.Errorf("cannot open netlink socket for interfaces: %w", err)
 	}
 	if left.Before == nil {
 		left.Before = map[string]int{}

@@ -122,7 +122,7 @@ func (k *Keeper) makeIPVLAN(l holding.Link, base netlink.Link) (netlink.Link, er
 	attrs.Name, attrs.ParentIndex = l.Name, base.Attrs().Index
 	mode := netlink.IPVlanFlag(slices.Index(holding.IPVLANModes, l.IPVLAN)) // numbered as in linux/if_link.h
 	if err := k.kernel.LinkAdd(&netlink.IPVlan{LinkAttrs: attrs, Mode: netlink.IPVLAN_MODE_L2, Flag: mode}); err != nil {
-		return nil, fmt.Errorf("create an ipvlan interface on %s: %w: check that the ipvlan module is available, and that the "+
+		return nil, fmt.Errorf("cannot create an ipvlan interface on %s: %w: check that the ipvlan module is available, and that the "+
 			"parent interface has no macvlan", l.Base, err)
 	}
 	link, err := k.kernel.LinkByName(l.Name)
@@ -149,7 +149,7 @@ func (k *Keeper) make(l holding.Link, base netlink.Link) (netlink.Link, error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.ParentIndex, attrs.HardwareAddr = l.Name, base.Attrs().Index, mac
 	if err := k.kernel.LinkAdd(&netlink.Macvlan{LinkAttrs: attrs, Mode: netlink.MACVLAN_MODE_PRIVATE}); err != nil {
-		return nil, fmt.Errorf("create a macvlan interface on %s: %w: check that the macvlan module is available, and that the "+
+		return nil, fmt.Errorf("cannot create a macvlan interface on %s: %w: check that the macvlan module is available, and that the "+
 			"parent interface has no ipvlan", l.Base, err)
 	}
 	return k.kernel.LinkByName(l.Name)
@@ -233,7 +233,7 @@ func (k *Keeper) lendLinkLocals(link, base netlink.Link, local *linkLocals) erro
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("copy the link-local address of %s to the virtual router's interface: %w", base.Attrs().Name, err)
+		return fmt.Errorf("cannot copy the link-local address of %s to the virtual router's interface: %w", base.Attrs().Name, err)
 	}
 	return nil
 }
@@ -343,7 +343,7 @@ func (k *Keeper) set(iface string, index int, to map[int]int) error {
 	request.AddData(message)
 	request.AddData(spec)
 	if _, err := request.Execute(unix.NETLINK_ROUTE, 0); err != nil {
-		return fmt.Errorf("change the ARP settings of %s: %w", iface, err)
+		return fmt.Errorf("cannot change the ARP settings of %s: %w", iface, err)
 	}
 	return nil
 }

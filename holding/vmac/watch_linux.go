@@ -30,7 +30,7 @@ func (k *Keeper) Watch(ctx context.Context) error {
 		return nil
 	}
 	if err := (netwatch.Subscription{Groups: []uint{unix.RTNLGRP_LINK, unix.RTNLGRP_IPV6_IFADDR}}).Follow(ctx, k.follow); err != nil {
-		return fmt.Errorf("watch interfaces: %w", err)
+		return fmt.Errorf("cannot watch interfaces: %w", err)
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func (x *Executor) armEach(gates []node.ArmGate) {
 		if err != nil && len(gates) > 1 {
 			x.armEach(gates[i : i+1])
 		} else if x.Claims.Claim(a.Claim).ungated = err; err != nil {
-			x.Post(node.AddressesDone{Claim: a.Claim, On: true, Err: fmt.Errorf("set the nftables timeout that blocks the VIP "+
+			x.Post(node.AddressesDone{Claim: a.Claim, On: true, Err: fmt.Errorf("cannot set the nftables timeout that blocks the VIP "+
 				"when its permission expires: %w", err)})
 		}
 	}
@@ -118,7 +118,7 @@ func Unguard(gate Gate, off []holding.Address) error {
 		return nil
 	}
 	if err := gate.Unguard(Gated(off)); err != nil {
-		return fmt.Errorf("remove the released VIPs from solovip's nftables rules: %w", err)
+		return fmt.Errorf("cannot remove the released VIPs from solovip's nftables rules: %w", err)
 	}
 	return nil
 }

@@ -137,7 +137,7 @@ func SendNow(ctx context.Context, relay config.Mail, subject, body string) error
 	}
 	client, err := dial(ctx, relay)
 	if err != nil {
-		return fmt.Errorf("mail relay %s: %w", relay.Relay, err)
+		return fmt.Errorf("cannot send through the mail relay %s: %w", relay.Relay, err)
 	}
 	defer client.Close() // everything accepted has been confirmed
 	var failed []error
@@ -150,7 +150,7 @@ func SendNow(ctx context.Context, relay config.Mail, subject, body string) error
 	if len(failed) < len(relay.To) {
 		return nil
 	}
-	return fmt.Errorf("mail relay %s: %w", relay.Relay, errors.Join(failed...))
+	return fmt.Errorf("cannot send through the mail relay %s: %w", relay.Relay, errors.Join(failed...))
 }
 
 // dial connects to the relay, with TLS and authentication if configured.

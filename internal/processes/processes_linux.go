@@ -39,12 +39,12 @@ func (p Pattern) ByName() bool { return len(p.Args) == 0 && p.Match == Usual && 
 func (p Pattern) Count() (int, error) {
 	dir, err := os.Open("/proc")
 	if err != nil {
-		return 0, fmt.Errorf("count processes: %w", err)
+		return 0, fmt.Errorf("cannot count processes: %w", err)
 	}
 	defer func() { _ = dir.Close() }() // only read
 	names, err := dir.Readdirnames(-1)
 	if err != nil {
-		return 0, fmt.Errorf("count processes: %w", err)
+		return 0, fmt.Errorf("cannot count processes: %w", err)
 	}
 	return p.count(names, os.ReadFile)
 }
@@ -68,7 +68,7 @@ func (p Pattern) count(names []string, read func(path string) ([]byte, error)) (
 			}
 		}
 		if err != nil && !isOutOfSight(err) {
-			return 0, fmt.Errorf("count processes: %w", err)
+			return 0, fmt.Errorf("cannot count processes: %w", err)
 		}
 	}
 	return n, nil

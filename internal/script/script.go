@@ -76,7 +76,7 @@ func (s Script) Serve(ctx context.Context) error {
 // command creates the command of a script.
 func (s Script) command(ctx context.Context) (*exec.Cmd, error) {
 	if len(s.Args) == 0 {
-		return nil, errors.New("no command")
+		return nil, errors.New("the command is empty")
 	}
 	program, err := Find(ctx, s.Args[0])
 	if err != nil {
@@ -138,13 +138,13 @@ func Credential(spec string) (*syscall.Credential, error) {
 	name, group, _ := strings.Cut(strings.ReplaceAll(spec, " ", ":"), ":")
 	u, err := user.Lookup(name)
 	if err != nil {
-		return nil, fmt.Errorf("script user %q: %w", name, err)
+		return nil, fmt.Errorf("cannot look up the script user %q: %w", name, err)
 	}
 	gid := u.Gid
 	if group = strings.TrimLeft(group, ":"); group != "" {
 		g, err := user.LookupGroup(group)
 		if err != nil {
-			return nil, fmt.Errorf("script group %q: %w", group, err)
+			return nil, fmt.Errorf("cannot look up the script group %q: %w", group, err)
 		}
 		gid = g.Gid
 	}

@@ -31,7 +31,7 @@ func (l List) Book() (Book, error) {
 		return b, nil
 	}
 	if err := json.Unmarshal([]byte(l), &b); err != nil {
-		return nil, fmt.Errorf("decode the record of which node last ran a service: %w", err)
+		return nil, fmt.Errorf("cannot decode the record of which node last ran a service: %w", err)
 	}
 	return b, nil
 }

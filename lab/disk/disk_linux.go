@@ -25,7 +25,7 @@ type Disk struct {
 func Listen(socket string) (*Disk, error) {
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
-		return nil, fmt.Errorf("listen for programs with a slow disk: %w", err)
+		return nil, fmt.Errorf("cannot listen for programs with a slow disk: %w", err)
 	}
 	d := &Disk{listener: listener}
 	d.mended.Store(new(make(chan struct{})))
@@ -67,11 +67,11 @@ func receive(conn *net.UnixConn) (*os.File, error) {
 	}
 	messages, err := unix.ParseSocketControlMessage(oob[:n])
 	if err != nil || len(messages) != 1 {
-		return nil, errors.Join(err, errors.New("no descriptor came"))
+		return nil, errors.Join(err, errors.New("the program has not sent its seccomp file descriptor"))
 	}
 	fds, err := unix.ParseUnixRights(&messages[0])
 	if err != nil || len(fds) != 1 {
-		return nil, errors.Join(err, errors.New("no descriptor came"))
+		return nil, errors.Join(err, errors.New("the program has not sent its seccomp file descriptor"))
 	}
 	return os.NewFile(uintptr(fds[0]), "seccomp"), nil
 }

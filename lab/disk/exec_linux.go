@@ -21,11 +21,11 @@ func Exec(socket string, argv []string) error {
 	}
 	path, err := exec.LookPath(argv[0])
 	if err != nil {
-		return fmt.Errorf("find the program: %w", err)
+		return fmt.Errorf("cannot find the program: %w", err)
 	}
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
-		return fmt.Errorf("reach the disk: %w", err)
+		return fmt.Errorf("cannot connect to the simulated disk: %w", err)
 	}
 	// The thread that gets the filter has to be the one that executes the program.
 	runtime.LockOSThread()
@@ -34,19 +34,19 @@ func Exec(socket string, argv []string) error {
 		return err
 	}
 	if _, _, err := conn.WriteMsgUnix([]byte{0}, unix.UnixRights(listener), nil); err != nil {
-		return fmt.Errorf("hand the kernel's questions to the disk: %w", err)
+		return fmt.Errorf("cannot pass the seccomp file descriptor to the simulated disk: %w", err)
 	}
 	if err := conn.Close(); err != nil {
-		return fmt.Errorf("hand the kernel's questions to the disk: %w", err)
+		return fmt.Errorf("cannot pass the seccomp file descriptor to the simulated disk: %w", err)
 	}
-	return fmt.Errorf("execute %s: %w", path, syscall.Exec(path, argv, os.Environ())) //nolint:gosec // the caller's program
+	return fmt.Errorf("cannot execute %s: %w", path, syscall.Exec(path, argv, os.Environ())) //nolint:gosec // the caller's program
 }
 
 // intercept makes the kernel ask before this thread, or the program that it executes, waits for a disk. It returns the
 // descriptor for the kernel's questions.
 func intercept() (listener int, err error) {
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return 0, fmt.Errorf("renounce new privileges: %w", err)
+		return 0, fmt.Errorf("cannot set no_new_privs: %w", err)
 	}
 	const number = 0 // offset of the system call's number in struct seccomp_data
 	load := unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: number}
@@ -65,7 +65,7 @@ func intercept() (listener int, err error) {
 		unix.SECCOMP_FILTER_FLAG_NEW_LISTENER, uintptr(unsafe.Pointer(&prog)))
 	runtime.KeepAlive(filter)
 	if errno != 0 {
-		return 0, fmt.Errorf("have the kernel ask before a disk is waited for (seccomp): %w", errno)
+		return 0, fmt.Errorf("cannot install the seccomp filter that delays disk access: %w", errno)
 	}
 	return int(fd), nil
 }

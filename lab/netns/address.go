@@ -42,7 +42,7 @@ func newSampler(nodes []*host, vips []netip.Addr) (*sampler, error) {
 		err := h.inside(func() error {
 			fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_ROUTE)
 			if err != nil {
-				return fmt.Errorf("open a netlink socket on %s: %w", h.Name, err)
+				return fmt.Errorf("cannot open a netlink socket on %s: %w", h.Name, err)
 			}
 			s.nodes, s.sockets = append(s.nodes, h), append(s.sockets, fd)
 			return nil
@@ -82,7 +82,7 @@ func (s *sampler) run(ctx context.Context, o *observer, every time.Duration) err
 				at := o.now()
 				held, err := s.local(s.sockets[i], request)
 				if err != nil {
-					return fmt.Errorf("read the IP addresses of %s: %w", node.Name, err)
+					return fmt.Errorf("cannot read the IP addresses of %s: %w", node.Name, err)
 				}
 				held = held && !node.off.Load() // the lab takes milliseconds to remove what a power failure ends at once
 				o.recordOf(vip, func(r *verify.Recorder) { r.Sample(verify.Address, node.Name, at, held) })

@@ -71,14 +71,14 @@ func runAgent(report string, in io.Reader, out io.Writer) (status int, err error
 	}
 	conn, err := net.Dial("unix", report) //nolint:noctx // a local socket answers or refuses at once
 	if err != nil {
-		return 1, fmt.Errorf("connect to the lab's simulated power switch: %w", err)
+		return 1, fmt.Errorf("cannot connect to the lab's simulated power switch: %w", err)
 	}
 	defer conn.Close()
 	if err := json.NewEncoder(conn).Encode(order); err != nil {
-		return 1, fmt.Errorf("send a request to the lab's simulated power switch: %w", err)
+		return 1, fmt.Errorf("cannot send a request to the lab's simulated power switch: %w", err)
 	}
 	if err := json.NewDecoder(conn).Decode(&status); err != nil {
-		return 1, fmt.Errorf("read the reply of the lab's simulated power switch: %w", err)
+		return 1, fmt.Errorf("cannot read the reply of the lab's simulated power switch: %w", err)
 	}
 	return status, nil
 }

@@ -47,11 +47,11 @@ const arpMark = 0x0251
 func newARPVoice(link string, from, vip netip.Addr) (*arpVoice, error) {
 	ifi, err := net.InterfaceByName(link)
 	if err != nil {
-		return nil, fmt.Errorf("find the client's interface %s: %w", link, err)
+		return nil, fmt.Errorf("cannot find the client's interface %s: %w", link, err)
 	}
 	conn, err := packet.Listen(ifi, packet.Raw, unix.ETH_P_ARP, nil)
 	if err != nil {
-		return nil, fmt.Errorf("open a packet socket on the client: %w", err)
+		return nil, fmt.Errorf("cannot open a packet socket on the client: %w", err)
 	}
 	return &arpVoice{conn: conn, mac: ifi.HardwareAddr, from: from, vip: vip}, nil
 }

@@ -52,7 +52,7 @@ func (a *asker) run(ctx context.Context, o *observer) error {
 			// No answer was waiting, so old questions without an answer will not get one.
 			a.conclude(o, before-a.patience)
 		case err != nil:
-			return fmt.Errorf("receive replies to the client's %s probes: %w", a.source, err)
+			return fmt.Errorf("cannot receive replies to the client's %s probes: %w", a.source, err)
 		default:
 			if i := seq - a.first; i < uint32(len(a.open)) {
 				p := &a.open[i]

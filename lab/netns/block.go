@@ -41,7 +41,7 @@ func (n *network) directions(step scenario.Step) []blocked {
 func (n *network) block(step scenario.Step) error {
 	conn, err := nftables.New()
 	if err != nil {
-		return fmt.Errorf("connect to nftables on the lab's switch: %w", err)
+		return fmt.Errorf("cannot connect to nftables on the lab's switch: %w", err)
 	}
 	conn.AddTable(labTable(nftables.TableFamilyNetdev))
 	for _, d := range n.directions(step) {
@@ -57,7 +57,7 @@ func (n *network) block(step scenario.Step) error {
 		}
 	}
 	if err := conn.Flush(); err != nil {
-		return fmt.Errorf("block %s traffic between %s and %s: %w", step.Traffic, step.Host, step.Peer, err)
+		return fmt.Errorf("cannot block %s traffic between %s and %s: %w", step.Traffic, step.Host, step.Peer, err)
 	}
 	n.blocked = append(n.blocked, n.directions(step)...)
 	return nil
@@ -67,7 +67,7 @@ func (n *network) block(step scenario.Step) error {
 func (n *network) unblock(step scenario.Step) error {
 	conn, err := nftables.New()
 	if err != nil {
-		return fmt.Errorf("connect to nftables on the lab's switch: %w", err)
+		return fmt.Errorf("cannot connect to nftables on the lab's switch: %w", err)
 	}
 	var left []blocked
 	gone := map[blocked]bool{}
@@ -84,7 +84,7 @@ func (n *network) unblock(step scenario.Step) error {
 		gone[d] = true
 	}
 	if err := conn.Flush(); err != nil {
-		return fmt.Errorf("unblock the traffic between %s and %s: %w", step.Host, step.Peer, err)
+		return fmt.Errorf("cannot unblock the traffic between %s and %s: %w", step.Host, step.Peer, err)
 	}
 	n.blocked = left
 	return nil
@@ -99,7 +99,7 @@ func (h *host) muteTable() *nftables.Table {
 func (h *host) mute(link string, way scenario.Way) error {
 	conn, err := nftables.New()
 	if err != nil {
-		return fmt.Errorf("connect to nftables on the lab's switch: %w", err)
+		return fmt.Errorf("cannot connect to nftables on the lab's switch: %w", err)
 	}
 	table, drop := conn.AddTable(h.muteTable()), nftables.ChainPolicyDrop
 	for _, c := range h.cables {
@@ -113,7 +113,7 @@ func (h *host) mute(link string, way scenario.Way) error {
 		}
 	}
 	if err := conn.Flush(); err != nil {
-		return fmt.Errorf("block the switch port of %s: %w", h.Name, err)
+		return fmt.Errorf("cannot block the switch port of %s: %w", h.Name, err)
 	}
 	return nil
 }
@@ -122,11 +122,11 @@ func (h *host) mute(link string, way scenario.Way) error {
 func (h *host) unmute() error {
 	conn, err := nftables.New()
 	if err != nil {
-		return fmt.Errorf("connect to nftables on the lab's switch: %w", err)
+		return fmt.Errorf("cannot connect to nftables on the lab's switch: %w", err)
 	}
 	conn.DelTable(conn.AddTable(h.muteTable())) // there may be none
 	if err := conn.Flush(); err != nil {
-		return fmt.Errorf("unblock the switch port of %s: %w", h.Name, err)
+		return fmt.Errorf("cannot unblock the switch port of %s: %w", h.Name, err)
 	}
 	return nil
 }

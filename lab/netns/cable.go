@@ -44,18 +44,18 @@ func newTap(name string, prepare func(netlink.Link) error) (*os.File, error) {
 	}
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
-		return nil, fmt.Errorf("open /dev/net/tun to simulate a slow link: %w", err)
+		return nil, fmt.Errorf("cannot open /dev/net/tun to simulate a slow link: %w", err)
 	}
 	request.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI)
 	if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, request); err != nil {
-		return nil, errors.Join(fmt.Errorf("create the tap interface %s: %w", name, err), unix.Close(fd))
+		return nil, errors.Join(fmt.Errorf("cannot create the tap interface %s: %w", name, err), unix.Close(fd))
 	}
 	link, err := netlink.LinkByName(name)
 	if err == nil {
 		err = prepare(link)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("set up the tap interface %s: %w", name, err), unix.Close(fd))
+		return nil, errors.Join(fmt.Errorf("cannot set up the tap interface %s: %w", name, err), unix.Close(fd))
 	}
 	return os.NewFile(uintptr(fd), name), nil
 }

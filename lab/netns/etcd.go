@@ -21,7 +21,7 @@ const peerPort = 2380
 func EtcdPath() (string, error) {
 	path, err := exec.LookPath("etcd")
 	if err != nil {
-		return "", fmt.Errorf("find etcd: %w (install the package etcd-server, or skip this scenario)", err)
+		return "", fmt.Errorf("cannot find etcd: %w (install the package etcd-server, or skip this scenario)", err)
 	}
 	return path, nil
 }
@@ -66,7 +66,7 @@ func (p *player) lead(ctx context.Context, h *host) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("make %s the etcd leader: %w (the last attempt failed with: %w)", h.Name, ctx.Err(), err)
+			return fmt.Errorf("cannot make %s the etcd leader: %w (the last attempt failed with: %w)", h.Name, ctx.Err(), err)
 		case <-time.After(leading / 100): // there is no event for the end of an election
 		}
 	}
@@ -105,11 +105,11 @@ func (h *host) etcd(ctx context.Context, what string, question, answer any) erro
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: h.dial}}
 	resp, err := client.Do(req)
 	if err != nil {
-		return fmt.Errorf("send the request %s to etcd on %s: %w", what, h.Name, err)
+		return fmt.Errorf("cannot send the request %s to etcd on %s: %w", what, h.Name, err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("send the request %s to etcd on %s: %s", what, h.Name, resp.Status)
+		return fmt.Errorf("etcd on %s rejected the request %s with status %s", h.Name, what, resp.Status)
 	}
 	return json.NewDecoder(resp.Body).Decode(answer)
 }

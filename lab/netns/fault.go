@@ -40,7 +40,7 @@ type hook struct {
 func (h *host) drop(traffic scenario.Traffic, way scenario.Way, peer netip.Addr, percent int) error {
 	conn, err := nftables.New(nftables.WithNetNSFd(h.ns))
 	if err != nil {
-		return fmt.Errorf("connect to nftables on %s: %w", h.Name, err)
+		return fmt.Errorf("cannot connect to nftables on %s: %w", h.Name, err)
 	}
 	for _, hk := range h.hooks(traffic, way) {
 		conn.AddTable(hk.table)
@@ -67,7 +67,7 @@ func (h *host) drop(traffic scenario.Traffic, way scenario.Way, peer netip.Addr,
 		}
 	}
 	if err := conn.Flush(); err != nil {
-		return fmt.Errorf("add firewall rules on %s to drop %s traffic: %w", h.Name, traffic, err)
+		return fmt.Errorf("cannot add firewall rules on %s to drop %s traffic: %w", h.Name, traffic, err)
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (h *host) drop(traffic scenario.Traffic, way scenario.Way, peer netip.Addr,
 func (h *host) allow() error {
 	conn, err := nftables.New(nftables.WithNetNSFd(h.ns))
 	if err != nil {
-		return fmt.Errorf("connect to nftables on %s: %w", h.Name, err)
+		return fmt.Errorf("cannot connect to nftables on %s: %w", h.Name, err)
 	}
 	if h.firewall.inet {
 		conn.DelTable(labTable(nftables.TableFamilyINet))
@@ -86,7 +86,7 @@ func (h *host) allow() error {
 	}
 	h.firewall = firewall{}
 	if err := conn.Flush(); err != nil {
-		return fmt.Errorf("remove the lab's firewall rules from %s: %w", h.Name, err)
+		return fmt.Errorf("cannot remove the lab's firewall rules from %s: %w", h.Name, err)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func chance(percent int) []expr.Any {
 func (h *host) rejectUnasked() error {
 	conn, err := nftables.New(nftables.WithNetNSFd(h.ns))
 	if err != nil {
-		return fmt.Errorf("connect to nftables on %s: %w", h.Name, err)
+		return fmt.Errorf("cannot connect to nftables on %s: %w", h.Name, err)
 	}
 	table := conn.AddTable(labTable(nftables.TableFamilyINet))
 	const behindFilter = 10 // the priority of firewalld's chains
@@ -191,7 +191,7 @@ func (h *host) rejectUnasked() error {
 	}})
 	h.firewall.inet = true
 	if err := conn.Flush(); err != nil {
-		return fmt.Errorf("add firewall rules on %s to reject unsolicited incoming traffic: %w", h.Name, err)
+		return fmt.Errorf("cannot add firewall rules on %s to reject unsolicited incoming traffic: %w", h.Name, err)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (p *player) forge(ctx context.Context, h *host, length time.Duration) error
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("open a VRRP socket on %s: %w", h.Name, err)
+		return fmt.Errorf("cannot open a VRRP socket on %s: %w", h.Name, err)
 	}
 	defer conn.Close()
 	advert := vrrp.Packet{
@@ -31,13 +31,13 @@ func (p *player) forge(ctx context.Context, h *host, length time.Duration) error
 	}
 	payload, err := advert.Append(nil, h.Addr, vrrp.Group())
 	if err != nil {
-		return fmt.Errorf("build a forged VRRP advert: %w", err)
+		return fmt.Errorf("cannot build a forged VRRP advert: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, length)
 	defer cancel()
 	return steadily(ctx, forging, func() error {
 		if err := conn.Send(payload, vrrp.Group()); err != nil {
-			return fmt.Errorf("send a forged advert from %s: %w", h.Name, err)
+			return fmt.Errorf("cannot send a forged advert from %s: %w", h.Name, err)
 		}
 		return nil
 	})

@@ -50,7 +50,7 @@ func (e *gateEye) run(ctx context.Context, o *observer) error {
 			at := o.now()
 			armed, err := e.look(i)
 			if err != nil {
-				return fmt.Errorf("read the nftables rules that block an expired VIP on %s: %w", h.Name, err)
+				return fmt.Errorf("cannot read the nftables rules that block an expired VIP on %s: %w", h.Name, err)
 			}
 			for vip, addr := range e.vips {
 				o.recordOf(vip, func(r *verify.Recorder) {

@@ -46,7 +46,7 @@ func (h *host) inside(f func() error) error { return inNamespace(h.ns, f) }
 func (h *host) start(argv []string, ended func(how string, wanted bool)) error {
 	log, err := os.OpenFile(h.logPath(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
-		return fmt.Errorf("open the log of %s: %w", h.Name, err)
+		return fmt.Errorf("cannot open the log of %s: %w", h.Name, err)
 	}
 	defer log.Close()
 	cmd := exec.Command(argv[0], argv[1:]...) //nolint:noctx // it ends by the scenario, or with the stage
@@ -54,7 +54,7 @@ func (h *host) start(argv []string, ended func(how string, wanted bool)) error {
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := h.inside(cmd.Start); err != nil {
-		return fmt.Errorf("start %s on %s: %w", filepath.Base(argv[0]), h.Name, err)
+		return fmt.Errorf("cannot start %s on %s: %w", filepath.Base(argv[0]), h.Name, err)
 	}
 	h.mu.Lock()
 	h.main, h.told = cmd, false
@@ -126,7 +126,7 @@ func (h *host) signal(sig syscall.Signal, services bool) error {
 		}
 		for _, pid := range pids {
 			if err := unix.Kill(pid, sig); err != nil && !errors.Is(err, unix.ESRCH) {
-				return fmt.Errorf("send %s to process %d on %s: %w", unix.SignalName(sig), pid, h.Name, err)
+				return fmt.Errorf("cannot send %s to process %d on %s: %w", unix.SignalName(sig), pid, h.Name, err)
 			}
 		}
 		done = append(done, pids...)
@@ -159,7 +159,7 @@ func (h *host) signalNode(worker bool, sig syscall.Signal) error {
 func (h *host) fill() error {
 	f, err := os.Create(h.ballast())
 	if err != nil {
-		return fmt.Errorf("fill the disk of %s: %w", h.Name, err)
+		return fmt.Errorf("cannot fill the disk of %s: %w", h.Name, err)
 	}
 	defer f.Close()
 	block := make([]byte, 4096)
@@ -167,7 +167,7 @@ func (h *host) fill() error {
 		if _, err := f.Write(block); errors.Is(err, unix.ENOSPC) {
 			return nil
 		} else if err != nil {
-			return fmt.Errorf("fill the disk of %s: %w", h.Name, err)
+			return fmt.Errorf("cannot fill the disk of %s: %w", h.Name, err)
 		}
 	}
 }
@@ -194,7 +194,7 @@ func (h *host) processes(services bool) ([]int, error) {
 	}
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
-		return nil, fmt.Errorf("list processes: %w", err)
+		return nil, fmt.Errorf("cannot list processes: %w", err)
 	}
 	var pids []int
 	for _, e := range entries {
@@ -224,7 +224,7 @@ func (h *host) processes(services bool) ([]int, error) {
 func namespaceID(path string) (uint64, error) {
 	var st unix.Stat_t
 	if err := unix.Stat(path, &st); err != nil {
-		return 0, fmt.Errorf("stat the namespace %s: %w", path, err)
+		return 0, fmt.Errorf("cannot stat the namespace %s: %w", path, err)
 	}
 	return st.Ino, nil
 }
@@ -244,7 +244,7 @@ func namespacePIDs(status string) ([]int, error) {
 		for id := range strings.FieldsSeq(ids) {
 			pid, err := strconv.Atoi(id)
 			if err != nil {
-				return nil, fmt.Errorf("read %s: %w", status, err)
+				return nil, fmt.Errorf("cannot read %s: %w", status, err)
 			}
 			pids = append(pids, pid)
 		}
@@ -270,7 +270,7 @@ func (h *host) setPort(up bool, link string) error {
 			continue
 		}
 		if err := setLink(c.port, up); err != nil {
-			return fmt.Errorf("change the link state of the switch port of %s: %w", h.Name, err)
+			return fmt.Errorf("cannot change the link state of the switch port of %s: %w", h.Name, err)
 		}
 	}
 	return nil
@@ -284,7 +284,7 @@ func (h *host) setInterface(up bool, link string) error {
 				continue
 			}
 			if err := setLink(c.name, up); err != nil {
-				return fmt.Errorf("change the link state of an interface on %s: %w", h.Name, err)
+				return fmt.Errorf("cannot change the link state of an interface on %s: %w", h.Name, err)
 			}
 		}
 		return nil
@@ -294,14 +294,14 @@ func (h *host) setInterface(up bool, link string) error {
 func setLink(name string, up bool) error {
 	link, err := netlink.LinkByName(name)
 	if err != nil {
-		return fmt.Errorf("find the interface %s: %w", name, err)
+		return fmt.Errorf("cannot find the interface %s: %w", name, err)
 	}
 	set := netlink.LinkSetDown
 	if up {
 		set = netlink.LinkSetUp
 	}
 	if err := set(link); err != nil {
-		return fmt.Errorf("set the interface %s %s: %w", name, map[bool]string{true: "up", false: "down"}[up], err)
+		return fmt.Errorf("cannot set the interface %s %s: %w", name, map[bool]string{true: "up", false: "down"}[up], err)
 	}
 	return nil
 }
@@ -332,7 +332,7 @@ func (h *host) powerOn() error {
 func (h *host) forget() error {
 	links, err := netlink.LinkList()
 	if err != nil {
-		return fmt.Errorf("list the interfaces of %s: %w", h.Name, err)
+		return fmt.Errorf("cannot list the interfaces of %s: %w", h.Name, err)
 	}
 	for _, link := range links {
 		name := link.Attrs().Name
@@ -340,25 +340,25 @@ func (h *host) forget() error {
 		switch {
 		case i < 0 && link.Type() == "macvlan":
 			if err := netlink.LinkDel(link); err != nil {
-				return fmt.Errorf("delete the interface %s on %s: %w", name, h.Name, err)
+				return fmt.Errorf("cannot delete the interface %s on %s: %w", name, h.Name, err)
 			}
 			continue
 		case i < 0:
 			continue
 		}
 		if err := netlink.LinkSetDown(link); err != nil {
-			return fmt.Errorf("bring down the interface %s on %s: %w", name, h.Name, err)
+			return fmt.Errorf("cannot bring down the interface %s on %s: %w", name, h.Name, err)
 		}
 		addrs, err := netlink.AddrList(link, netlink.FAMILY_V4)
 		if err != nil {
-			return fmt.Errorf("list the addresses of %s: %w", h.Name, err)
+			return fmt.Errorf("cannot list the addresses of %s: %w", h.Name, err)
 		}
 		for _, addr := range addrs {
 			if addr.IP.Equal(h.cables[i].addr.AsSlice()) {
 				continue
 			}
 			if err := netlink.AddrDel(link, &addr); err != nil {
-				return fmt.Errorf("remove the address %v from %s: %w", addr.IP, h.Name, err)
+				return fmt.Errorf("cannot remove the address %v from %s: %w", addr.IP, h.Name, err)
 			}
 		}
 	}
@@ -373,7 +373,7 @@ func (h *host) wipe() error {
 		return fmt.Errorf("cannot wipe the data of %s while its daemon is running: stop the daemon first", h.Name)
 	}
 	if err := os.RemoveAll(h.stateDir()); err != nil {
-		return fmt.Errorf("wipe the data of %s: %w", h.Name, err)
+		return fmt.Errorf("cannot wipe the data of %s: %w", h.Name, err)
 	}
 	return os.Mkdir(h.stateDir(), 0o755)
 }

@@ -90,7 +90,7 @@ func Run(ctx context.Context, job Job, progress func(verify.Mark)) (_ Result, er
 	}
 	if job.Dir == "" {
 		if job.Dir, err = os.MkdirTemp("", "solovip-lab-"); err != nil {
-			return Result{}, fmt.Errorf("create a directory for the lab: %w", err)
+			return Result{}, fmt.Errorf("cannot create a directory for the lab: %w", err)
 		}
 		if !job.Keep {
 			defer func() { err = errors.Join(err, os.RemoveAll(job.Dir)) }()
@@ -101,7 +101,7 @@ func Run(ctx context.Context, job Job, progress func(verify.Mark)) (_ Result, er
 		return Result{}, err
 	}
 	if err := json.NewEncoder(stage.in).Encode(job); err != nil {
-		return Result{}, stage.end(fmt.Errorf("send the scenario to the lab's helper process: %w", err))
+		return Result{}, stage.end(fmt.Errorf("cannot send the scenario to the lab's helper process: %w", err))
 	}
 	result, err := stage.read(progress)
 	if err == nil && job.Keep {
@@ -140,7 +140,7 @@ func startStage(ctx context.Context, binary string) (*stage, error) {
 		Setpgid:     true, // Ctrl-C at the terminal reaches only the runner, which ends the stage in order
 	})
 	if errors.Is(err, os.ErrPermission) || errors.Is(err, unix.ENOSPC) {
-		return nil, refusedError{fmt.Errorf("create private namespaces: %w", err)}.withRemedy()
+		return nil, refusedError{fmt.Errorf("cannot create private namespaces: %w", err)}.withRemedy()
 	}
 	return s, err
 }
@@ -152,13 +152,13 @@ func tryStage(ctx context.Context, binary string, attr *syscall.SysProcAttr) (*s
 	s.cmd.Stderr = &s.stderr
 	var err error
 	if s.in, err = s.cmd.StdinPipe(); err != nil {
-		return nil, fmt.Errorf("create a pipe to the lab's helper process: %w", err)
+		return nil, fmt.Errorf("cannot create a pipe to the lab's helper process: %w", err)
 	}
 	if s.out, err = s.cmd.StdoutPipe(); err != nil {
-		return nil, fmt.Errorf("create a pipe from the lab's helper process: %w", err)
+		return nil, fmt.Errorf("cannot create a pipe from the lab's helper process: %w", err)
 	}
 	if err := s.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start the lab's helper process: %w", err)
+		return nil, fmt.Errorf("cannot start the lab's helper process: %w", err)
 	}
 	s.left = context.AfterFunc(ctx, func() {
 		_ = s.in.Close() // the stage then cleans up and exits
@@ -196,7 +196,7 @@ func (s *stage) read(progress func(verify.Mark)) (Result, error) {
 		}
 		var m message
 		if err := json.Unmarshal(line, &m); err != nil {
-			return Result{}, fmt.Errorf("read the output of the lab's helper process: %w", err)
+			return Result{}, fmt.Errorf("cannot read the output of the lab's helper process: %w", err)
 		}
 		switch {
 		case m.Mark != nil:

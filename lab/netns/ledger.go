@@ -20,7 +20,7 @@ func (p *player) ledgers() ([]string, error) {
 	for _, node := range p.job.Scenario.Named(scenario.Node) {
 		causes, err := fencings(filepath.Join(p.net.hosts[node.Name].stateDir(), "ledger", "fencings.jsonl"))
 		if err != nil {
-			return nil, fmt.Errorf("read the fencing history of %s: %w", node.Name, err)
+			return nil, fmt.Errorf("cannot read the fencing history of %s: %w", node.Name, err)
 		}
 		for _, cause := range causes {
 			found = append(found, node.Name+":"+cause)

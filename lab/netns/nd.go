@@ -39,11 +39,11 @@ const (
 func newNDVoice(link string, from, vip netip.Addr) (*ndVoice, error) {
 	ifi, err := net.InterfaceByName(link)
 	if err != nil {
-		return nil, fmt.Errorf("find the client's interface %s: %w", link, err)
+		return nil, fmt.Errorf("cannot find the client's interface %s: %w", link, err)
 	}
 	conn, err := packet.Listen(ifi, packet.Raw, unix.ETH_P_IPV6, nil)
 	if err != nil {
-		return nil, fmt.Errorf("open a packet socket on the client: %w", err)
+		return nil, fmt.Errorf("cannot open a packet socket on the client: %w", err)
 	}
 	return &ndVoice{conn: conn, mac: ifi.HardwareAddr, from: from, vip: vip}, nil
 }

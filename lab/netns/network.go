@@ -50,7 +50,7 @@ func newNetwork(s scenario.Scenario) (*network, error) {
 		made, err := n.addHost(s, h)
 		if err != nil {
 			n.close()
-			return nil, fmt.Errorf("create the host %s: %w", h.Name, err)
+			return nil, fmt.Errorf("cannot create the host %s: %w", h.Name, err)
 		}
 		n.hosts[h.Name] = made
 	}
@@ -61,10 +61,10 @@ func (n *network) addSwitch(name string) error {
 	flood := false // nobody sends group queries here, so multicast has to reach every port
 	bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: name}, MulticastSnooping: &flood}
 	if err := netlink.LinkAdd(bridge); err != nil {
-		return fmt.Errorf("create the lab's switch (a Linux bridge): %w", err)
+		return fmt.Errorf("cannot create the lab's switch (a Linux bridge): %w", err)
 	}
 	if err := netlink.LinkSetUp(bridge); err != nil {
-		return fmt.Errorf("bring up the lab's switch: %w", err)
+		return fmt.Errorf("cannot bring up the lab's switch: %w", err)
 	}
 	n.switches = append(n.switches, bridge)
 	return nil
@@ -122,7 +122,7 @@ func (n *network) addHost(s scenario.Scenario, h scenario.Host) (*host, error) {
 func (n *network) connect(h *host, number int) error {
 	c := &h.cables[number]
 	if err := c.lay(h, n.switches[c.network]); err != nil {
-		return fmt.Errorf("connect the host to the lab's switch: %w", err)
+		return fmt.Errorf("cannot connect the host to the lab's switch: %w", err)
 	}
 	if err := errors.Join(c.isolate(), setLink(c.port, true)); err != nil {
 		return err
@@ -173,7 +173,7 @@ func (n *network) setIsolated(cut bool, names ...string) error {
 			c := &n.hosts[name].cables[i]
 			c.isolated = cut
 			if err := c.isolate(); err != nil {
-				return fmt.Errorf("isolate the switch port of %s: %w", name, err)
+				return fmt.Errorf("cannot isolate the switch port of %s: %w", name, err)
 			}
 		}
 	}
@@ -220,10 +220,10 @@ func hardwareAddr(addr netip.Addr) net.HardwareAddr {
 func newNamespace() (ns int, err error) {
 	err = onThread(func() error {
 		if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("create a network namespace: %w", err)
+			return fmt.Errorf("cannot create a network namespace: %w", err)
 		}
 		if ns, err = unix.Open("/proc/thread-self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0); err != nil {
-			return fmt.Errorf("open the new network namespace: %w", err)
+			return fmt.Errorf("cannot open the new network namespace: %w", err)
 		}
 		return nil
 	})
@@ -235,7 +235,7 @@ func newNamespace() (ns int, err error) {
 func inNamespace(ns int, f func() error) error {
 	return onThread(func() error {
 		if err := unix.Setns(ns, unix.CLONE_NEWNET); err != nil {
-			return fmt.Errorf("enter a network namespace: %w", err)
+			return fmt.Errorf("cannot enter a network namespace: %w", err)
 		}
 		return f()
 	})

@@ -21,7 +21,7 @@ func (p *player) showPage(h *host) error {
 	_ = os.Remove(p.job.Page)                // of the run before
 	l, err := net.Listen("unix", p.job.Page) //nolint:noctx // a local socket
 	if err != nil {
-		return fmt.Errorf("serve the status page of %s: %w", h.Name, err)
+		return fmt.Errorf("cannot serve the status page of %s: %w", h.Name, err)
 	}
 	go func() {
 		for {

@@ -68,7 +68,7 @@ func (p *player) setUp() (err error) {
 		h.dir = filepath.Join(p.job.Dir, h.Name)
 		for _, dir := range []string{h.dir, h.runDir(), h.stateDir()} {
 			if err := os.Mkdir(dir, 0o755); err != nil {
-				return fmt.Errorf("create a directory for %s: %w", h.Name, err)
+				return fmt.Errorf("cannot create a directory for %s: %w", h.Name, err)
 			}
 		}
 		if err := p.store(h); err != nil {
@@ -76,7 +76,7 @@ func (p *player) setUp() (err error) {
 		}
 		if h.Role == scenario.Node {
 			if err := p.setup.write(h); err != nil {
-				return fmt.Errorf("write the configuration of %s: %w", h.Name, err)
+				return fmt.Errorf("cannot write the configuration of %s: %w", h.Name, err)
 			}
 		}
 		if h.Role == scenario.Node && p.setup.plays(scenario.Keepalived) {
@@ -90,7 +90,7 @@ func (p *player) setUp() (err error) {
 		return err
 	}
 	if p.listener, err = net.Listen("unix", p.setup.report); err != nil { //nolint:noctx // a local socket
-		return fmt.Errorf("create the Unix socket for reports from the guarded services (this can fail if the path in TMPDIR is "+
+		return fmt.Errorf("cannot create the Unix socket for reports from the guarded services (this can fail if the path in TMPDIR is "+
 			"too long): %w", err)
 	}
 	return nil
@@ -101,7 +101,7 @@ func (p *player) setUp() (err error) {
 func (p *player) store(h *host) error {
 	if p.job.Scenario.Does(scenario.Fill, h.Name) {
 		if err := unix.Mount("tmpfs", h.stateDir(), "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=0755,size=4m"); err != nil {
-			return fmt.Errorf("mount a small file system on %s: %w", h.stateDir(), err)
+			return fmt.Errorf("cannot mount a small file system on %s: %w", h.stateDir(), err)
 		}
 		return nil
 	}
@@ -114,7 +114,7 @@ func (p *player) store(h *host) error {
 		return nil
 	}
 	if err := unix.Mount("ramfs", h.stateDir(), "ramfs", unix.MS_NOSUID|unix.MS_NODEV, ""); err != nil {
-		return fmt.Errorf("mount an in-memory file system on %s: %w", h.stateDir(), err)
+		return fmt.Errorf("cannot mount an in-memory file system on %s: %w", h.stateDir(), err)
 	}
 	return nil
 }

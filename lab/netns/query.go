@@ -28,12 +28,12 @@ type udpVoice struct {
 func newUDPVoice(vip netip.Addr) (*udpVoice, error) {
 	conn, err := net.ListenUDP("udp4", nil)
 	if err != nil {
-		return nil, fmt.Errorf("open a UDP socket on the client: %w", err)
+		return nil, fmt.Errorf("cannot open a UDP socket on the client: %w", err)
 	}
 	// Datagrams that wait for ARP count against the buffer. With the default size it would be full, and asking would block.
 	const room = 1 << 20
 	if err := conn.SetWriteBuffer(room); err != nil {
-		return nil, fmt.Errorf("enlarge the send buffer of the client's UDP socket: %w", err)
+		return nil, fmt.Errorf("cannot enlarge the send buffer of the client's UDP socket: %w", err)
 	}
 	return &udpVoice{conn: conn, vip: netip.AddrPortFrom(vip, ServicePort)}, nil
 }

@@ -34,14 +34,14 @@ func (p *player) ownProgram(h *host, argv []string) error {
 	}
 	text, err := os.ReadFile(argv[0])
 	if err != nil {
-		return fmt.Errorf("copy the daemon's binary for %s: %w", h.Name, err)
+		return fmt.Errorf("cannot copy the daemon's binary for %s: %w", h.Name, err)
 	}
 	argv[0] = filepath.Join(h.dir, filepath.Base(argv[0]))
 	f, err := os.OpenFile(argv[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o700) //nolint:gosec // a program
 	if errors.Is(err, os.ErrExist) {
 		return nil // of an earlier boot
 	} else if err != nil {
-		return fmt.Errorf("copy the daemon's binary for %s: %w", h.Name, err)
+		return fmt.Errorf("cannot copy the daemon's binary for %s: %w", h.Name, err)
 	}
 	_, err = f.Write(text)
 	return errors.Join(err, f.Sync(), f.Close()) // a page that is not written yet would stay
@@ -78,7 +78,7 @@ func pageOut(pid int) error {
 	if errors.Is(err, unix.ESRCH) {
 		return nil
 	} else if err != nil {
-		return fmt.Errorf("open process %d: %w", pid, err)
+		return fmt.Errorf("cannot open process %d: %w", pid, err)
 	}
 	defer func() { _ = unix.Close(process) }() // nothing was written
 	for line := range strings.Lines(string(maps)) {
@@ -89,7 +89,7 @@ func pageOut(pid int) error {
 		area.length -= area.from
 		_, _, no := unix.Syscall6(unix.SYS_PROCESS_MADVISE, uintptr(process), uintptr(unsafe.Pointer(&area)), 1, unix.MADV_PAGEOUT, 0, 0) //nolint:gosec // a descriptor
 		if no == unix.EPERM || no == unix.ENOSYS {                                                                                        // a range that is locked gives EINVAL
-			return fmt.Errorf("page out the memory of process %d (this needs root and Linux 5.10 or later): %w", pid, no)
+			return fmt.Errorf("cannot page out the memory of process %d (this needs root and Linux 5.10 or later): %w", pid, no)
 		}
 	}
 	return nil

@@ -19,7 +19,7 @@ func (n *network) rewire(h *host, step scenario.Step) error {
 		}
 		if step.Do == scenario.MakeInterface {
 			if err := n.connect(h, i); err != nil {
-				return fmt.Errorf("recreate the interface %s on %s: %w", c.name, h.Name, err)
+				return fmt.Errorf("cannot recreate the interface %s on %s: %w", c.name, h.Name, err)
 			}
 			continue
 		}
@@ -42,7 +42,7 @@ func (n *network) rewire(h *host, step scenario.Step) error {
 			return n.addAddresses(*c)
 		})
 		if err != nil {
-			return fmt.Errorf("%s: %w", step, err)
+			return fmt.Errorf("cannot %s: %w", step, err)
 		}
 	}
 	return nil
@@ -64,7 +64,7 @@ func renameLink(from, to string) error {
 		err = netlink.LinkSetUp(link)
 	}
 	if err != nil {
-		return fmt.Errorf("rename %s to %s: %w", from, to, err)
+		return fmt.Errorf("cannot rename %s to %s: %w", from, to, err)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func deleteLink(name string) error {
 		err = netlink.LinkDel(link)
 	}
 	if err != nil {
-		return fmt.Errorf("delete %s: %w", name, err)
+		return fmt.Errorf("cannot delete %s: %w", name, err)
 	}
 	return nil
 }
@@ -85,15 +85,15 @@ func deleteLink(name string) error {
 func flushAddresses(name string) error {
 	link, err := netlink.LinkByName(name)
 	if err != nil {
-		return fmt.Errorf("find the interface %s: %w", name, err)
+		return fmt.Errorf("cannot find the interface %s: %w", name, err)
 	}
 	addrs, err := netlink.AddrList(link, netlink.FAMILY_V4) // not IPv6: the kernel's own address would not return
 	if err != nil {
-		return fmt.Errorf("list the addresses of %s: %w", name, err)
+		return fmt.Errorf("cannot list the addresses of %s: %w", name, err)
 	}
 	for i := len(addrs) - 1; i >= 0; i-- {
 		if err := netlink.AddrDel(link, &addrs[i]); err != nil {
-			return fmt.Errorf("remove %v from %s: %w", addrs[i].IP, name, err)
+			return fmt.Errorf("cannot remove %v from %s: %w", addrs[i].IP, name, err)
 		}
 	}
 	return nil
@@ -113,7 +113,7 @@ func changeAddress(name string, addr netip.Addr, bits int, change func(netlink.L
 		err = change(link, &netlink.Addr{IPNet: &net.IPNet{IP: addr.AsSlice(), Mask: net.CIDRMask(bits, addr.BitLen())}})
 	}
 	if err != nil {
-		return fmt.Errorf("add or remove the address %v on %s: %w", addr, name, err)
+		return fmt.Errorf("cannot add or remove the address %v on %s: %w", addr, name, err)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ read -r pid < %[1]s && kill -TERM "$pid"
 exec flock --shared --timeout 5 %[1]s true
 `
 	statusScript = `#!/bin/sh
-# 0: the lock is held, it runs; 1: it does not
+# Exits with 0 if the service is running (it holds the lock), and with 1 if it is not running.
 exec flock --shared --nonblock --conflict-exit-code 0 %[1]s false
 `
 )
@@ -57,11 +57,11 @@ exec flock --shared --nonblock --conflict-exit-code 0 %[1]s false
 // Install writes the scripts.
 func (s Service) Install() error {
 	if _, err := exec.LookPath("flock"); err != nil {
-		return fmt.Errorf("find flock: %w (install the package util-linux)", err)
+		return fmt.Errorf("cannot find flock: %w (install the package util-linux)", err)
 	}
 	for name, text := range map[string]string{"stop": stopScript, "status": statusScript} {
 		if err := os.WriteFile(filepath.Join(s.Dir, name), fmt.Appendf(nil, text, s.pidFile()), 0o755); err != nil { //nolint:gosec // a program
-			return fmt.Errorf("write a script for the lab's test service: %w", err)
+			return fmt.Errorf("cannot write a script for the lab's test service: %w", err)
 		}
 	}
 	return nil
@@ -95,16 +95,16 @@ func (s Service) Start() error {
 	_ = f.Close() // it was not written
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find the binary of the lab's test service: %w", err)
+		return fmt.Errorf("cannot find the binary of the lab's test service: %w", err)
 	}
 	ready, child, err := os.Pipe()
 	if err != nil {
-		return fmt.Errorf("create a pipe to the lab's test service: %w", err)
+		return fmt.Errorf("cannot create a pipe to the lab's test service: %w", err)
 	}
 	defer ready.Close()
 	log, err := os.OpenFile(filepath.Join(s.Dir, "service.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
-		return fmt.Errorf("open the service's log: %w", err)
+		return fmt.Errorf("cannot open the service's log: %w", err)
 	}
 	defer log.Close()
 	// It stays in the caller's process group, so that a guard can kill both together.
@@ -112,7 +112,7 @@ func (s Service) Start() error {
 	cmd.Stderr = log
 	cmd.ExtraFiles = []*os.File{child}
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("start the service: %w", err)
+		return fmt.Errorf("cannot start the service: %w", err)
 	}
 	_ = child.Close() // the service has its own copy
 	if answer, _ := io.ReadAll(ready); string(answer) != "ready" {
@@ -126,7 +126,7 @@ func (s Service) Start() error {
 func (s Service) lock(how int, patience time.Duration) (*os.File, error) {
 	f, err := os.OpenFile(s.pidFile(), os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
-		return nil, fmt.Errorf("open the service's pid file: %w", err)
+		return nil, fmt.Errorf("cannot open the service's pid file: %w", err)
 	}
 	const pause = 2 * time.Millisecond
 	for {
@@ -136,7 +136,7 @@ func (s Service) lock(how int, patience time.Duration) (*os.File, error) {
 			return f, nil
 		case patience <= 0:
 			_ = f.Close() // it was not written
-			return nil, fmt.Errorf("lock %s: %w", f.Name(), err)
+			return nil, fmt.Errorf("cannot lock %s: %w", f.Name(), err)
 		}
 		patience -= pause
 		time.Sleep(pause) // there is no event when a script releases the lock
@@ -153,14 +153,14 @@ func (s Service) Run(ctx context.Context, started io.WriteCloser) error {
 	}
 	defer f.Close() // this releases the lock, so it has to come last
 	if err := f.Truncate(0); err != nil {
-		return fmt.Errorf("truncate the service's pid file: %w", err)
+		return fmt.Errorf("cannot truncate the service's pid file: %w", err)
 	}
 	if _, err := fmt.Fprintln(f, os.Getpid()); err != nil {
-		return fmt.Errorf("write the service's pid file: %w", err)
+		return fmt.Errorf("cannot write the service's pid file: %w", err)
 	}
 	oracle, err := net.Dial("unix", s.Report) //nolint:noctx // a local socket answers or refuses at once
 	if err != nil {
-		return fmt.Errorf("connect to the lab to report that the test service is running: %w", err)
+		return fmt.Errorf("cannot connect to the lab to report that the test service is running: %w", err)
 	}
 	defer oracle.Close()
 	tell := func(event string) error {
@@ -169,7 +169,7 @@ func (s Service) Run(ctx context.Context, started io.WriteCloser) error {
 	// "start" is sent before the first answer, "stop" after the last one. The oracle must not think that the service
 	// ran for a shorter time than it did.
 	if err := tell("start"); err != nil {
-		return fmt.Errorf("report the start of the test service to the lab: %w", err)
+		return fmt.Errorf("cannot report the start of the test service to the lab: %w", err)
 	}
 	if err := s.serve(ctx, started); err != nil {
 		return err
@@ -180,12 +180,12 @@ func (s Service) Run(ctx context.Context, started io.WriteCloser) error {
 func (s Service) serve(ctx context.Context, started io.WriteCloser) error {
 	datagrams, err := net.ListenPacket("udp4", fmt.Sprintf(":%d", ServicePort)) //nolint:noctx // local
 	if err != nil {
-		return fmt.Errorf("open the service's UDP socket: %w", err)
+		return fmt.Errorf("cannot open the service's UDP socket: %w", err)
 	}
 	defer datagrams.Close()
 	listener, err := net.Listen("tcp4", fmt.Sprintf(":%d", ServicePort)) //nolint:noctx // local
 	if err != nil {
-		return fmt.Errorf("open the service's TCP listener: %w", err)
+		return fmt.Errorf("cannot open the service's TCP listener: %w", err)
 	}
 	server := &http.Server{
 		ReadHeaderTimeout: time.Second,
@@ -198,10 +198,10 @@ func (s Service) serve(ctx context.Context, started io.WriteCloser) error {
 	go func() { failed <- server.Serve(listener) }()
 	go func() { failed <- s.echo(ipv4.NewPacketConn(datagrams)) }()
 	if _, err := io.WriteString(started, "ready"); err != nil {
-		return fmt.Errorf("report that the test service is ready: %w", err)
+		return fmt.Errorf("cannot report that the test service is ready: %w", err)
 	}
 	if err := started.Close(); err != nil {
-		return fmt.Errorf("report that the test service is ready: %w", err)
+		return fmt.Errorf("cannot report that the test service is ready: %w", err)
 	}
 	select {
 	case <-ctx.Done():
@@ -214,7 +214,7 @@ func (s Service) serve(ctx context.Context, started io.WriteCloser) error {
 // echo answers each datagram with its content and the node's name, from the address to which the datagram was sent.
 func (s Service) echo(conn *ipv4.PacketConn) error {
 	if err := conn.SetControlMessage(ipv4.FlagDst, true); err != nil {
-		return fmt.Errorf("enable IP_PKTINFO on the service's UDP socket: %w", err)
+		return fmt.Errorf("cannot enable IP_PKTINFO on the service's UDP socket: %w", err)
 	}
 	buf := make([]byte, 64)
 	for {

@@ -38,11 +38,11 @@ func Stage(in io.Reader, out io.Writer) error {
 	lines := bufio.NewReader(in)
 	line, err := lines.ReadBytes('\n')
 	if err != nil {
-		return fmt.Errorf("read the scenario in the lab's helper process: %w", err)
+		return fmt.Errorf("cannot read the scenario in the lab's helper process: %w", err)
 	}
 	var job Job
 	if err := json.Unmarshal(line, &job); err != nil {
-		return fmt.Errorf("read the scenario in the lab's helper process: %w", err)
+		return fmt.Errorf("cannot read the scenario in the lab's helper process: %w", err)
 	}
 	var kept atomic.Bool
 	go func() {
@@ -92,14 +92,14 @@ func (r *reporter) send(m message) {
 func beInit() error {
 	self, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("find the binary of the lab's helper process: %w", err)
+		return fmt.Errorf("cannot find the binary of the lab's helper process: %w", err)
 	}
 	player, err := syscall.ForkExec(self, os.Args, &syscall.ProcAttr{
 		Env:   os.Environ(),
 		Files: []uintptr{0, 1, 2},
 	})
 	if err != nil {
-		return fmt.Errorf("start the process that runs the scenario: %w", err)
+		return fmt.Errorf("cannot start the process that runs the scenario: %w", err)
 	}
 	for {
 		var status syscall.WaitStatus
@@ -107,7 +107,7 @@ func beInit() error {
 		switch {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil:
-			return fmt.Errorf("wait for the process that runs the scenario: %w", err)
+			return fmt.Errorf("cannot wait for the process that runs the scenario: %w", err)
 		case pid == player && status.ExitStatus() != 0:
 			return fmt.Errorf("the process that runs the scenario failed with wait status %d", status)
 		case pid == player:
@@ -180,21 +180,21 @@ const cgroups = "/sys/fs/cgroup"
 // where nothing survives and no slow disk interferes.
 func privateMounts(job Job) error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
-		return fmt.Errorf("make mounts private: %w", err)
+		return fmt.Errorf("cannot make mounts private: %w", err)
 	}
 	// A container may forbid a new /proc. The old one, with the process IDs from outside, works, too.
 	_ = unix.Mount("proc", "/proc", "proc", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "")
 	// Otherwise a guard would create a control group that stays after the stage has ended.
 	if _, err := os.Stat(cgroups); err == nil {
 		if err := unix.Mount("tmpfs", cgroups, "tmpfs", unix.MS_RDONLY, ""); err != nil {
-			return fmt.Errorf("hide the host's cgroups from the lab: %w", err)
+			return fmt.Errorf("cannot hide the host's cgroups from the lab: %w", err)
 		}
 	}
 	if job.Keep || job.Scenario.Reclaims() {
 		return nil
 	}
 	if err := unix.Mount("tmpfs", job.Dir, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, "mode=0755,size=256m"); err != nil {
-		return fmt.Errorf("mount an in-memory file system on %s: %w", job.Dir, err)
+		return fmt.Errorf("cannot mount an in-memory file system on %s: %w", job.Dir, err)
 	}
 	return nil
 }
@@ -202,7 +202,7 @@ func privateMounts(job Job) error {
 func writeJSON(path string, v any) error {
 	data, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		return fmt.Errorf("encode %s: %w", path, err)
+		return fmt.Errorf("cannot encode %s: %w", path, err)
 	}
 	return os.WriteFile(path, append(data, '\n'), 0o644)
 }

@@ -28,7 +28,7 @@ func (p *player) playSteps(ctx context.Context) error {
 	for _, step := range p.job.Scenario.Steps {
 		met, err := p.step(ctx, step)
 		if err != nil {
-			return fmt.Errorf("%s: %w", step, err)
+			return fmt.Errorf("the step \"%s\" failed: %w", step, err)
 		}
 		if err := context.Cause(ctx); err != nil {
 			return err
@@ -274,7 +274,7 @@ func (p *player) order(ctx context.Context, step scenario.Step) (done bool, err 
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := h.inside(cmd.Start); err != nil {
-		return false, fmt.Errorf("start %s on %s: %w", argv[0], h.Name, err)
+		return false, fmt.Errorf("cannot start %s on %s: %w", argv[0], h.Name, err)
 	}
 	failed := cmd.Wait()
 	said := strings.ReplaceAll(strings.TrimSpace(out.String()), "\n", "; ")
@@ -317,7 +317,7 @@ func (p *player) boot(h *host) error {
 	}
 	for _, router := range p.job.Scenario.Named(scenario.Router) {
 		if err := h.inside(func() error { return netlink.RouteReplace(&netlink.Route{Gw: router.Addr.AsSlice()}) }); err != nil {
-			return fmt.Errorf("add the default route on %s: %w", h.Name, err)
+			return fmt.Errorf("cannot add the default route on %s: %w", h.Name, err)
 		}
 	}
 	if !p.job.Scenario.Plain {

@@ -23,7 +23,8 @@ func KeepalivedPath() (string, error) {
 			return found, nil
 		}
 	}
-	return "", fmt.Errorf("find keepalived: %w (install the package keepalived, or run the lab without keepalived)", exec.ErrNotFound)
+	return "", fmt.Errorf("cannot find keepalived: %w (install the package keepalived, or run the lab without keepalived)",
+		exec.ErrNotFound)
 }
 
 // setup writes the files of a system under test, and returns the commands for its daemons.
@@ -69,7 +70,7 @@ func (s *setup) prepare() error {
 	}
 	out, err := exec.Command(s.job.Solovip, "keygen", "-o", s.keyFile()).CombinedOutput() //nolint:noctx // writes a file
 	if err != nil {
-		return fmt.Errorf("generate a mesh key: %w: %s", err, out)
+		return fmt.Errorf("cannot generate a mesh key: %w: %s", err, out)
 	}
 	return nil
 }
@@ -89,7 +90,7 @@ func (s *setup) install(h *host, system scenario.System) error {
 func (s *setup) edit(h *host, from, to string) error {
 	text, err := os.ReadFile(s.configFile(h))
 	if err != nil {
-		return fmt.Errorf("edit the configuration of %s: %w", h.Name, err)
+		return fmt.Errorf("cannot edit the configuration of %s: %w", h.Name, err)
 	}
 	edited := strings.ReplaceAll(string(text), from, to)
 	if edited == string(text) {
@@ -240,7 +241,7 @@ func (s *setup) serve(h *host, verb string) error {
 	argv := s.guarded(h).Command(verb)
 	cmd := exec.Command(argv[0], argv[1:]...) //nolint:noctx // has its own limits, and ends with the stage
 	if err := h.inside(cmd.Run); err != nil {
-		return fmt.Errorf("%s the service on %s: %w", verb, h.Name, err)
+		return fmt.Errorf("cannot %s the service on %s: %w", verb, h.Name, err)
 	}
 	return nil
 }
@@ -248,7 +249,7 @@ func (s *setup) serve(h *host, verb string) error {
 // openFIFO creates and opens the FIFO to which a host's keepalived writes its states.
 func (s *setup) openFIFO(h *host) (*os.File, error) {
 	if err := unix.Mkfifo(s.fifo(h), 0o600); err != nil {
-		return nil, fmt.Errorf("create the FIFO %s: %w", s.fifo(h), err)
+		return nil, fmt.Errorf("cannot create the FIFO %s: %w", s.fifo(h), err)
 	}
 	// Open it for writing, too, so that it does not end when keepalived restarts.
 	return os.OpenFile(s.fifo(h), os.O_RDWR, 0)

@@ -115,7 +115,7 @@ func (p *player) told() (verify.Told, error) {
 	for _, n := range s.Named(scenario.Node) {
 		events, err := eventsOf(p.net.hosts[n.Name], begin)
 		if err != nil {
-			return told, fmt.Errorf("read the events of %s: %w", n.Name, err)
+			return told, fmt.Errorf("cannot read the events of %s: %w", n.Name, err)
 		}
 		for _, e := range events {
 			e.Member, e.Former = p.nameOf(e.Member), p.nameOf(e.Former)

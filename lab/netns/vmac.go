@@ -28,7 +28,7 @@ func newSwitchVoice(asks *arpVoice, hosts map[string]*host) (*switchVoice, error
 		for _, c := range h.cables {
 			ifi, err := net.InterfaceByName(c.port)
 			if err != nil {
-				return nil, fmt.Errorf("find the switch port of %s: %w", name, err)
+				return nil, fmt.Errorf("cannot find the switch port of %s: %w", name, err)
 			}
 			v.ports[ifi.Index] = name
 		}
@@ -37,7 +37,7 @@ func newSwitchVoice(asks *arpVoice, hosts map[string]*host) (*switchVoice, error
 	// from its ports first.
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
-		return nil, fmt.Errorf("open a packet socket on the switch: %w", err)
+		return nil, fmt.Errorf("cannot open a packet socket on the switch: %w", err)
 	}
 	v.ears = os.NewFile(uintptr(fd), "packets of the switch")
 	const protocol = 12 // offset in an Ethernet header
@@ -49,10 +49,10 @@ func newSwitchVoice(asks *arpVoice, hosts map[string]*host) (*switchVoice, error
 	}
 	prog := unix.SockFprog{Len: uint16(len(arpAlone)), Filter: &arpAlone[0]}
 	if err := unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &prog); err != nil {
-		return nil, fmt.Errorf("attach an ARP filter to the packet socket on the lab's switch: %w", err)
+		return nil, fmt.Errorf("cannot attach an ARP filter to the packet socket on the lab's switch: %w", err)
 	}
 	if err := unix.Bind(fd, &unix.SockaddrLinklayer{Protocol: uint16(everything)}); err != nil {
-		return nil, fmt.Errorf("bind the packet socket to all ports of the lab's switch: %w", err)
+		return nil, fmt.Errorf("cannot bind the packet socket to all ports of the lab's switch: %w", err)
 	}
 	return v, nil
 }

@@ -22,7 +22,8 @@ func NginxPath() (string, error) {
 			return found, nil
 		}
 	}
-	return "", fmt.Errorf("find nginx: %w (install the package nginx-light, or skip the scenarios that use nginx)", exec.ErrNotFound)
+	return "", fmt.Errorf("cannot find nginx: %w (install the package nginx-light, or skip the scenarios that use nginx)",
+		exec.ErrNotFound)
 }
 
 // nginxConfig makes nginx answer every request with the node's name. root is the only user in an ordinary user's
@@ -89,7 +90,7 @@ func (h *host) signalWeb(sig syscall.Signal) error {
 			continue
 		}
 		if err := unix.Kill(pid, sig); err != nil && !errors.Is(err, unix.ESRCH) {
-			return fmt.Errorf("send %s to the service on %s: %w", unix.SignalName(sig), h.Name, err)
+			return fmt.Errorf("cannot send %s to the service on %s: %w", unix.SignalName(sig), h.Name, err)
 		}
 		found++
 	}
@@ -108,11 +109,11 @@ func (h *host) breakService() error {
 func (h *host) flushRules() error {
 	conn, err := nftables.New(nftables.WithNetNSFd(h.ns))
 	if err != nil {
-		return fmt.Errorf("connect to nftables on %s: %w", h.Name, err)
+		return fmt.Errorf("cannot connect to nftables on %s: %w", h.Name, err)
 	}
 	conn.FlushRuleset()
 	if err := conn.Flush(); err != nil {
-		return fmt.Errorf("flush the nftables rules on %s: %w", h.Name, err)
+		return fmt.Errorf("cannot flush the nftables rules on %s: %w", h.Name, err)
 	}
 	return nil
 }
@@ -122,10 +123,10 @@ func (h *host) assign(ip net.IP, mask net.IPMask) error {
 	return h.inside(func() error {
 		link, err := netlink.LinkByName(iface)
 		if err != nil {
-			return fmt.Errorf("find the interface %s on %s: %w", iface, h.Name, err)
+			return fmt.Errorf("cannot find the interface %s on %s: %w", iface, h.Name, err)
 		}
 		if err := netlink.AddrAdd(link, &netlink.Addr{IPNet: &net.IPNet{IP: ip, Mask: mask}}); err != nil {
-			return fmt.Errorf("add the address %v on %s: %w", ip, h.Name, err)
+			return fmt.Errorf("cannot add the address %v on %s: %w", ip, h.Name, err)
 		}
 		return nil
 	})

@@ -60,7 +60,7 @@ func (p Printer) Costs(runs []*Run) {
 		}
 		row(cells)
 	}
-	overs, splits := []string{fmt.Sprintf("* outages over %g s longer than with keepalived", margin.Seconds())}, []string{countOfTwo}
+	overs, splits := []string{fmt.Sprintf("* outage exceeds keepalived's by more than %g s", margin.Seconds())}, []string{countOfTwo}
 	for i := range c.systems {
 		overs, splits = append(overs, strconv.Itoa(over[i])), append(splits, strconv.Itoa(c.splits[i]))
 	}

@@ -50,7 +50,7 @@ once                                            0.0 / 0.0   3.1 / 0.0 *
 split                                           0.0 / 17.0  0.0 / 0.1 FAIL
 never-ready                                     0.0 / 0.0   not run
 no-measure                                      not run     9.0 / 0.0
-* outages over 3 s longer than with keepalived  0           1
+* outage exceeds keepalived's by more than 3 s  0           1
 scenarios with two holders                      1           1
 status OK before any fault                      -           4 of 7
 failover time predicted to within 1 s           -           -

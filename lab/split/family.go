@@ -24,12 +24,12 @@ func OtherFamily(peer netip.Addr) ([]netip.Addr, error) {
 	}
 	link, err := netlink.LinkByName(links[0])
 	if err != nil {
-		return nil, fmt.Errorf("find the interface that leads to %s: %w", peer, err)
+		return nil, fmt.Errorf("cannot find the interface that leads to %s: %w", peer, err)
 	}
 	meet(peer, link.Attrs().Index)
 	known, err := netlink.NeighList(link.Attrs().Index, netlink.FAMILY_ALL)
 	if err != nil {
-		return nil, fmt.Errorf("list the neighbours on %s: %w", links[0], err)
+		return nil, fmt.Errorf("cannot list the neighbours on %s: %w", links[0], err)
 	}
 	i := slices.IndexFunc(known, func(n netlink.Neigh) bool { return n.IP.Equal(peer.AsSlice()) && len(n.HardwareAddr) > 0 })
 	if i < 0 {

@@ -35,20 +35,20 @@ func (c Cut) Apply() error {
 	}
 	conn, err := nftables.New()
 	if err != nil {
-		return fmt.Errorf("connect to nftables: %w", hint(err))
+		return fmt.Errorf("cannot connect to nftables: %w", hint(err))
 	}
 	for _, t := range c.tables() {
 		conn.CreateTable(t.Table) // fails if another process was faster
 		for _, s := range t.sets {
 			if err := conn.AddSet(s.Set, nil); err != nil {
-				return fmt.Errorf("add the nftables set %s: %w", s.Name, err)
+				return fmt.Errorf("cannot add the nftables set %s: %w", s.Name, err)
 			}
 			var elements []nftables.SetElement
 			for _, a := range s.addrs {
 				elements = append(elements, nftables.SetElement{Key: a.key, Timeout: c.For})
 			}
 			if err := conn.SetAddElements(s.Set, elements); err != nil {
-				return fmt.Errorf("add addresses to the nftables set %s: %w", s.Name, err)
+				return fmt.Errorf("cannot add addresses to the nftables set %s: %w", s.Name, err)
 			}
 		}
 		for _, ch := range t.chains {
@@ -61,7 +61,7 @@ func (c Cut) Apply() error {
 	if err := conn.Flush(); errors.Is(err, fs.ErrExist) {
 		return ErrInForce
 	} else if err != nil {
-		return fmt.Errorf("install the nftables rules: %w", hint(err))
+		return fmt.Errorf("cannot install the nftables rules: %w", hint(err))
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func ours(conn *nftables.Conn) ([]*nftables.Table, error) {
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:
-			return nil, fmt.Errorf("look up the nftables table %s: %w", tableName, hint(err))
+			return nil, fmt.Errorf("cannot look up the nftables table %s: %w", tableName, hint(err))
 		default:
 			found = append(found, t)
 		}
@@ -86,7 +86,7 @@ func ours(conn *nftables.Conn) ([]*nftables.Table, error) {
 func InForce() (time.Duration, error) {
 	conn, err := nftables.New()
 	if err != nil {
-		return 0, fmt.Errorf("connect to nftables: %w", hint(err))
+		return 0, fmt.Errorf("cannot connect to nftables: %w", hint(err))
 	}
 	tables, err := ours(conn)
 	if err != nil {
@@ -96,12 +96,12 @@ func InForce() (time.Duration, error) {
 	for _, t := range tables {
 		sets, err := conn.GetSets(t)
 		if err != nil {
-			return 0, fmt.Errorf("list the sets of the nftables table %s: %w", tableName, err)
+			return 0, fmt.Errorf("cannot list the sets of the nftables table %s: %w", tableName, err)
 		}
 		for _, s := range sets {
 			elements, err := conn.GetSetElements(s)
 			if err != nil {
-				return 0, fmt.Errorf("list the nftables set %s: %w", s.Name, err)
+				return 0, fmt.Errorf("cannot list the nftables set %s: %w", s.Name, err)
 			}
 			for _, e := range elements {
 				left = max(left, e.Expires)
@@ -115,7 +115,7 @@ func InForce() (time.Duration, error) {
 func End() error {
 	conn, err := nftables.New()
 	if err != nil {
-		return fmt.Errorf("connect to nftables: %w", hint(err))
+		return fmt.Errorf("cannot connect to nftables: %w", hint(err))
 	}
 	tables, err := ours(conn)
 	if err != nil || len(tables) == 0 {
@@ -125,7 +125,7 @@ func End() error {
 		conn.DelTable(t)
 	}
 	if err := conn.Flush(); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove the nftables table %s: %w", tableName, hint(err))
+		return fmt.Errorf("cannot remove the nftables table %s: %w", tableName, hint(err))
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func MACOf(host netip.Addr) (net.HardwareAddr, error) {
 	}
 	link, err := netlink.LinkByName(links[0])
 	if err != nil {
-		return nil, fmt.Errorf("find the interface that leads to %s: %w", host, err)
+		return nil, fmt.Errorf("cannot find the interface that leads to %s: %w", host, err)
 	}
 	return neighbour{host.WithZone(""), link.Attrs().Index}.resolve()
 }
@@ -50,7 +50,7 @@ func RouterMACs() ([]net.HardwareAddr, error) {
 		return true
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list the routes: %w", err)
+		return nil, fmt.Errorf("cannot list the routes: %w", err)
 	}
 	var macs []net.HardwareAddr
 	for _, router := range routers {
@@ -91,7 +91,7 @@ func (n neighbour) resolve() (net.HardwareAddr, error) {
 func (n neighbour) known() (net.HardwareAddr, error) {
 	table, err := netlink.NeighList(n.link, netlink.FAMILY_ALL)
 	if err != nil {
-		return nil, fmt.Errorf("look up the MAC address of %s: %w", n.addr, err)
+		return nil, fmt.Errorf("cannot look up the MAC address of %s: %w", n.addr, err)
 	}
 	for _, entry := range table {
 		if entry.IP.Equal(n.addr.AsSlice()) && len(entry.HardwareAddr) == macLength {

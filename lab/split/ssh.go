@@ -34,7 +34,7 @@ func FindSSH(connection string) (SSH, error) {
 		remote, err := netip.ParseAddr(words[0])
 		port, err2 := strconv.ParseUint(words[3], 10, 16)
 		if err := errors.Join(err, err2); err != nil {
-			return SSH{}, fmt.Errorf("read SSH_CONNECTION (%q): %w", connection, err)
+			return SSH{}, fmt.Errorf("cannot read SSH_CONNECTION (%q): %w", connection, err)
 		}
 		s.add(remote, uint16(port))
 	}
@@ -72,7 +72,7 @@ func sshSockets() (server, client map[uint64]bool, err error) {
 	server, client = map[uint64]bool{}, map[uint64]bool{}
 	names, err := filepath.Glob("/proc/[0-9]*/comm")
 	if err != nil {
-		return nil, nil, fmt.Errorf("list processes: %w", err)
+		return nil, nil, fmt.Errorf("cannot list processes: %w", err)
 	}
 	for _, name := range names {
 		comm, err := os.ReadFile(name)
@@ -113,7 +113,7 @@ func connections() ([]connection, error) {
 			continue // there is no IPv6
 		}
 		if err != nil {
-			return nil, fmt.Errorf("list connections: %w", err)
+			return nil, fmt.Errorf("cannot list connections: %w", err)
 		}
 		for i, line := range strings.Split(strings.TrimSpace(string(text)), "\n") {
 			words := strings.Fields(line)
@@ -127,7 +127,7 @@ func connections() ([]connection, error) {
 			c.remote, err2 = hexAddrPort(words[2])
 			c.inode, err3 = strconv.ParseUint(words[inodeAt], 10, 64)
 			if err := errors.Join(err1, err2, err3); err != nil {
-				return nil, fmt.Errorf("read %s, line %d: %w", name, i+1, err)
+				return nil, fmt.Errorf("cannot read %s, line %d: %w", name, i+1, err)
 			}
 			all = append(all, c)
 		}
@@ -201,14 +201,14 @@ func LinksTo(addrs []netip.Addr) ([]string, error) {
 func nextHop(to netip.Addr) (hop netip.Addr, link string, err error) {
 	routes, err := netlink.RouteGet(to.AsSlice())
 	if err != nil {
-		return netip.Addr{}, "", fmt.Errorf("find the route to %s: %w", to, err)
+		return netip.Addr{}, "", fmt.Errorf("cannot find the route to %s: %w", to, err)
 	}
 	if len(routes) == 0 {
 		return netip.Addr{}, "", fmt.Errorf("there is no route to %s", to)
 	}
 	found, err := netlink.LinkByIndex(routes[0].LinkIndex)
 	if err != nil {
-		return netip.Addr{}, "", fmt.Errorf("find the interface that leads to %s: %w", to, err)
+		return netip.Addr{}, "", fmt.Errorf("cannot find the interface that leads to %s: %w", to, err)
 	}
 	hop = to
 	if gateway, ok := netip.AddrFromSlice(routes[0].Gw); ok {

@@ -154,12 +154,12 @@ func (c *Conn) connect() error {
 	}
 	handle, err := moby.New(path)
 	if err != nil {
-		return fmt.Errorf("open a netlink socket: %w", hint(err))
+		return fmt.Errorf("cannot open a netlink socket: %w", hint(err))
 	}
 	own, err := openSocket(namespace, c.family)
 	if err != nil {
 		handle.Close()
-		return fmt.Errorf("open a netlink socket: %w", hint(err))
+		return fmt.Errorf("cannot open a netlink socket: %w", hint(err))
 	}
 	c.handle, c.own = handle, own
 	return nil
@@ -222,7 +222,7 @@ func (c *Conn) Apply(steps []lvs.Step) error {
 			continue
 		}
 		if err := c.carryOut(s); err != nil {
-			failed = append(failed, fmt.Errorf("%s: %w", s, err))
+			failed = append(failed, fmt.Errorf("cannot %s: %w", s, err))
 			broken[key] = of
 		}
 	}

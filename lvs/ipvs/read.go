@@ -32,10 +32,10 @@ func (c *Conn) Read() (lvs.State, error) {
 	}
 	state := lvs.State{Table: table, ExpireNoDest: c.expiresNoDest()}
 	if state.Daemons, err = c.daemons(); err != nil {
-		return state, fmt.Errorf("list the IPVS sync daemons: %w", err)
+		return state, fmt.Errorf("cannot list the IPVS sync daemons: %w", err)
 	}
 	if state.Timeouts, err = c.timeouts(); err != nil {
-		return state, fmt.Errorf("read the IPVS timeouts: %w", err)
+		return state, fmt.Errorf("cannot read the IPVS timeouts: %w", err)
 	}
 	return state, nil
 }
@@ -57,22 +57,22 @@ func (c *Conn) table(count func(Key, Connections)) (lvs.Table, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list the IPVS services: %w", err)
+		return nil, fmt.Errorf("cannot list the IPVS services: %w", err)
 	}
 	table := make(lvs.Table, len(services))
 	for _, s := range services {
 		key, service, err := fromService(s)
 		if err != nil {
-			return nil, fmt.Errorf("list the IPVS services: %w", err)
+			return nil, fmt.Errorf("cannot list the IPVS services: %w", err)
 		}
 		if service.Persistence != 0 { // an engine is only valid with persistence
 			if service.Engine, err = c.engine(key); err != nil {
-				return nil, fmt.Errorf("read IPVS service %s: %w", key, err)
+				return nil, fmt.Errorf("cannot read IPVS service %s: %w", key, err)
 			}
 		}
 		e := lvs.Entry{Service: service}
 		if e.Destinations, err = c.destinations(key, count); err != nil {
-			return nil, fmt.Errorf("list the real servers of IPVS service %s: %w", key, err)
+			return nil, fmt.Errorf("cannot list the real servers of IPVS service %s: %w", key, err)
 		}
 		table[key] = e
 	}

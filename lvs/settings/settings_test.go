@@ -199,7 +199,7 @@ func TestWordsArrive(t *testing.T) {
 		{"", "", "weight 7", real, "Weight:7"},
 		{"", "weight 6", "", real, "Weight:6"},
 		{"", "weight 0", "", real, "Weight:1"}, // as in keepalived, where only a real server can have 0
-		{"", "persistence_timeout 50\npersistence_granularity 255.255.0.0", "", service, "persistent 50s but for 0xffff"},
+		{"", "persistence_timeout 50\npersistence_granularity 255.255.0.0", "", service, "persistent 50s granularity 0xffff"},
 		{"", "persistence_timeout 50\npersistence_engine sip", "", service, "persistent 50s sip"},
 		{"", "retry 0", "TCP_CHECK {\n}", func(s Settings) any { return slices.Collect(maps.Values(s.Checks)) }, "Retry:0"}, // unlike keepalived
 		{"", "quorum 2\nhysteresis 1\nweight 3", "", server, "Quorum:2 Omega:false Follows:false Hysteresis:1"},

@@ -88,7 +88,7 @@ func Rejoin(listeners []*Listener) error {
 	var errs []error
 	for _, l := range listeners {
 		if err := l.member(true); err != nil {
-			errs = append(errs, fmt.Errorf("join %s on %s: %w", l.place.local, l.place.iface, err))
+			errs = append(errs, fmt.Errorf("cannot join the multicast group %s on %s: %w", l.place.local, l.place.iface, err))
 		}
 	}
 	return errors.Join(errs...)

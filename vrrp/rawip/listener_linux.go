@@ -121,9 +121,9 @@ func (l *Listener) Wait(limit time.Duration) (arrived bool, err error) {
 	})
 	switch {
 	case closed != nil:
-		return false, fmt.Errorf("wait for adverts: %w", net.ErrClosed)
+		return false, fmt.Errorf("cannot wait for adverts: %w", net.ErrClosed)
 	case err != nil && !errors.Is(err, unix.EINTR):
-		return false, fmt.Errorf("wait for adverts: %w", err)
+		return false, fmt.Errorf("cannot wait for adverts: %w", err)
 	}
 	return arrived, nil
 }
@@ -135,9 +135,9 @@ func (l *Listener) Next() (d Datagram, ok bool, err error) {
 		in := l.inbox
 		switch closed := l.raw.Control(in.fill); {
 		case closed != nil:
-			return Datagram{}, false, fmt.Errorf("receive adverts: %w", net.ErrClosed)
+			return Datagram{}, false, fmt.Errorf("cannot receive adverts: %w", net.ErrClosed)
 		case in.err != nil:
-			return Datagram{}, false, fmt.Errorf("receive adverts: %w", in.err)
+			return Datagram{}, false, fmt.Errorf("cannot receive adverts: %w", in.err)
 		case len(in.packet) == 0: // there is none, or the socket was shut down
 			return Datagram{}, false, nil
 		case l.place.local.Is6():

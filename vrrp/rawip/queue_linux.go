@@ -32,12 +32,12 @@ type Queue struct {
 func NewQueue() (*Queue, error) {
 	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("wait for adverts: %w", err)
+		return nil, fmt.Errorf("cannot wait for adverts: %w", err)
 	}
 	q := &Queue{epoll: fd}
 	if q.bell, err = newBell(fd); err != nil {
 		_ = unix.Close(fd) // report the first error
-		return nil, fmt.Errorf("wait for adverts: %w", err)
+		return nil, fmt.Errorf("cannot wait for adverts: %w", err)
 	}
 	q.poll = q.look
 	return q, nil
@@ -64,7 +64,7 @@ func (q *Queue) Add(l *Listener, number int32) error {
 		return unix.EpollCtl(q.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: number})
 	})
 	if err != nil {
-		return fmt.Errorf("wait for adverts: %w", err)
+		return fmt.Errorf("cannot wait for adverts: %w", err)
 	}
 	return nil
 }

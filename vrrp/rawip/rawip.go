@@ -86,7 +86,7 @@ func (c Config) withDefaults() (Config, error) {
 	case c.Source.IsValid() && c.Source.Is6() != c.is6():
 		return c, fmt.Errorf("source address %s does not have the same IP version as the destination %s", c.Source, c.destinations()[0])
 	case c.is6() && len(c.AHKey) > 0:
-		return c, errors.New("auth_type AH is for IPv4")
+		return c, errors.New("auth_type AH works only with IPv4")
 	case c.is6() && c.Interface == "" && c.Peers[0].IsLinkLocalUnicast():
 		return c, errors.New("a link-local unicast_peer requires the instance to have an interface")
 	case c.Interface == "" && len(c.Peers) == 0:

@@ -261,7 +261,7 @@ func (s *Sender) Send(payload []byte, dst netip.Addr) error {
 		sent = net.ErrClosed
 	}
 	if sent != nil {
-		return fmt.Errorf("send advert from %s to %s: %w", s.config.Source, dst, sent)
+		return fmt.Errorf("cannot send advert from %s to %s: %w", s.config.Source, dst, sent)
 	}
 	return nil
 }
@@ -276,7 +276,7 @@ func (s *Sender) Orphan() error {
 	}
 	err := descriptor.UseRaw(s.out, func(fd int) error { return unix.SetsockoptInt(fd, level, option, 1) })
 	if err != nil {
-		return fmt.Errorf("allow sending adverts from a source address that has been removed: %w", err)
+		return fmt.Errorf("cannot allow sending adverts from a source address that has been removed: %w", err)
 	}
 	return nil
 }
@@ -289,7 +289,7 @@ func (s *Sender) Close() error { return s.socket.Close() }
 func explain(err error) error {
 	switch {
 	case errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("%w: needs CAP_NET_RAW: run as root, or give the unit "+
+		return fmt.Errorf("%w: this needs CAP_NET_RAW: run as root, or give the unit "+
 			"AmbientCapabilities=CAP_NET_RAW", err)
 	case errors.Is(err, unix.ENODEV), errors.Is(err, unix.ENXIO), errors.Is(err, unix.ENETDOWN),
 		errors.Is(err, unix.ENETUNREACH), errors.Is(err, unix.EADDRNOTAVAIL):
@@ -301,5 +301,5 @@ func explain(err error) error {
 
 // explained adds to the error of opening a socket whose socket it is.
 func explained(config Config, err error) error {
-	return fmt.Errorf("open vrrp socket (interface %q, vrid %d): %w", config.Interface, config.VRID, explain(err))
+	return fmt.Errorf("cannot open vrrp socket (interface %q, vrid %d): %w", config.Interface, config.VRID, explain(err))
 }

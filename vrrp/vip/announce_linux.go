@@ -27,7 +27,7 @@ import (
 func (k *Kernel) Announce(iface string, addrs ...netip.Addr) error {
 	link, err := k.link(iface)
 	if err != nil {
-		return fmt.Errorf("announce %v: %w", addrs, err)
+		return fmt.Errorf("cannot announce %v: %w", addrs, err)
 	}
 	mac, speaksARP := macOf(link)
 	if !speaksARP {
@@ -42,7 +42,7 @@ func (k *Kernel) Announce(iface string, addrs ...netip.Addr) error {
 			word = overIPv6(unsolicited(mac, addr, router))
 		}
 		if err := k.send(link, word); err != nil {
-			return fmt.Errorf("announce %s on %s: %w", addr, iface, err)
+			return fmt.Errorf("cannot announce %s on %s: %w", addr, iface, err)
 		}
 	}
 	return nil
@@ -84,14 +84,14 @@ const probeInterval = 200 * time.Millisecond
 func (k *Kernel) Ask(iface string, addr netip.Addr) error {
 	link, err := k.link(iface)
 	if err != nil {
-		return fmt.Errorf("send an ARP or neighbour discovery request for %s: %w", addr, err)
+		return fmt.Errorf("cannot send an ARP or neighbour discovery request for %s: %w", addr, err)
 	}
 	mac, speaksARP := macOf(link)
 	if !speaksARP {
 		return nil
 	}
 	if err := k.send(link, questionAbout(mac, addr)); err != nil {
-		return fmt.Errorf("send an ARP or neighbour discovery request for %s on %s: %w", addr, iface, err)
+		return fmt.Errorf("cannot send an ARP or neighbour discovery request for %s on %s: %w", addr, iface, err)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ const ProbeAtOnce = 64
 func (k *Kernel) Probe(ctx context.Context, iface string, addrs ...netip.Addr) (map[netip.Addr][]MAC, error) {
 	owners, err := k.probe(ctx, iface, addrs)
 	if err != nil {
-		err = fmt.Errorf("probe on %s: %w", iface, err)
+		err = fmt.Errorf("cannot run an ARP or neighbour discovery probe on %s: %w", iface, err)
 	}
 	for _, macs := range owners {
 		slices.SortFunc(macs, func(a, b MAC) int { return slices.Compare(a[:], b[:]) })

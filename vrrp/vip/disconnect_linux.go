@@ -39,12 +39,12 @@ const askEvery = 2 * time.Millisecond
 func DisconnectWhile(addrs []netip.Addr, goOn func() bool) (int, error) {
 	conn, err := netlink.Dial(unix.NETLINK_SOCK_DIAG, nil)
 	if err != nil {
-		return 0, fmt.Errorf("list the connections to the VIP: %w", err)
+		return 0, fmt.Errorf("cannot list the connections to the VIP: %w", err)
 	}
 	defer conn.Close()
 	list, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
 	if err != nil {
-		return 0, fmt.Errorf("list the connections to the VIP: %w", err)
+		return 0, fmt.Errorf("cannot list the connections to the VIP: %w", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -63,7 +63,7 @@ func DisconnectWhile(addrs []netip.Addr, goOn func() bool) (int, error) {
 			}
 		case err := <-listed:
 			if err != nil {
-				err = fmt.Errorf("list the connections to the VIP: %w", err)
+				err = fmt.Errorf("cannot list the connections to the VIP: %w", err)
 			}
 			return ended, err
 		case c := <-found:
@@ -80,9 +80,9 @@ func DisconnectWhile(addrs []netip.Addr, goOn func() bool) (int, error) {
 			case errors.Is(err, unix.ENOENT): // it has just ended
 			case errors.Is(err, unix.EOPNOTSUPP) && c.state != unix.BPF_TCP_ESTABLISHED: // before Linux 6.0: its program has closed it
 			case errors.Is(err, unix.EOPNOTSUPP):
-				return ended, fmt.Errorf("end connections: %w", errors.ErrUnsupported)
+				return ended, fmt.Errorf("cannot close the connections to the VIP: %w", errors.ErrUnsupported)
 			default:
-				return ended, fmt.Errorf("end a connection: %w", err)
+				return ended, fmt.Errorf("cannot close a connection to the VIP: %w", err)
 			}
 		}
 	}

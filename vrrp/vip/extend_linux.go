@@ -55,7 +55,7 @@ func (k *Kernel) Extend(all []Extension) error {
 			}
 		}
 		if err := k.extendAll(portion, indexes); err != nil {
-			return fmt.Errorf("extend %d addresses: %w", len(portion), explain(err))
+			return fmt.Errorf("cannot extend the lifetime of %d addresses: %w", len(portion), explain(err))
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ func Port(iface string) (index int, err error) {
 	master, err := netlink.LinkByIndex(on.MasterIndex)
 	switch {
 	case err != nil:
-		return 0, fmt.Errorf("look up the master of interface %s: %w: %w", iface, err, ErrInterface)
+		return 0, fmt.Errorf("cannot look up the master of interface %s: %w: %w", iface, err, ErrInterface)
 	case master.Type() == "vrf": // only chooses the routing table
 		return on.Index, nil
 	}
@@ -59,7 +59,7 @@ func Own(iface string, six, far bool, virtual func(netip.Addr) bool) ([]netip.Ad
 		list, err = addressesOn(socket, link.Attrs().Index, family)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list addresses of %s: %w", iface, err)
+		return nil, fmt.Errorf("cannot list addresses of %s: %w", iface, err)
 	}
 	slices.SortStableFunc(list, func(a, b listed) int { return cmp.Compare(rank(a), rank(b)) })
 	var own []netip.Addr
@@ -140,7 +140,7 @@ func untried(flags int) bool {
 func LocalAddresses() ([]netip.Addr, error) {
 	list, err := net.InterfaceAddrs()
 	if err != nil {
-		return nil, fmt.Errorf("list addresses of this host: %w", err)
+		return nil, fmt.Errorf("cannot list addresses of this host: %w", err)
 	}
 	var addrs []netip.Addr
 	for _, entry := range list {

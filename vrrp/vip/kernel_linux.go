@@ -40,18 +40,18 @@ type Kernel struct {
 func Open() (*Kernel, error) {
 	routes, err := netlink.NewHandle(unix.NETLINK_ROUTE)
 	if err != nil {
-		return nil, fmt.Errorf("open netlink socket: %w", err)
+		return nil, fmt.Errorf("cannot open netlink socket: %w", err)
 	}
 	socket, err := requestSocket()
 	if err != nil {
 		routes.Close()
-		return nil, fmt.Errorf("open netlink socket: %w", err)
+		return nil, fmt.Errorf("cannot open netlink socket: %w", err)
 	}
 	extend, err := nl.Subscribe(unix.NETLINK_ROUTE)
 	if err != nil {
 		routes.Close()
 		socket.Close()
-		return nil, fmt.Errorf("open netlink socket: %w", err)
+		return nil, fmt.Errorf("cannot open netlink socket: %w", err)
 	}
 	// With protocol 0 the kernel queues no received packets on this socket, which is never read.
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
@@ -59,7 +59,7 @@ func Open() (*Kernel, error) {
 		routes.Close()
 		socket.Close()
 		extend.Close()
-		return nil, fmt.Errorf("open packet socket for ARP: %w", explain(err))
+		return nil, fmt.Errorf("cannot open packet socket for ARP: %w", explain(err))
 	}
 	return &Kernel{
 		routes:   routes,
@@ -87,7 +87,7 @@ func (k *Kernel) Close() error {
 // interface that is down accepts addresses.
 func (k *Kernel) Add(a Address, lifetime time.Duration) error {
 	if err := k.put(a, lifetime, unix.NLM_F_REPLACE); err != nil {
-		return fmt.Errorf("add %s: %w", a, err)
+		return fmt.Errorf("cannot add %s: %w", a, err)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (k *Kernel) Restore(a Address, lifetime time.Duration) (gone bool, err erro
 		return false, k.put(a, lifetime, unix.NLM_F_REPLACE)
 	}
 	if err != nil {
-		return false, fmt.Errorf("add %s: %w", a, err)
+		return false, fmt.Errorf("cannot add %s: %w", a, err)
 	}
 	return true, nil
 }
@@ -161,7 +161,7 @@ func (k *Kernel) Remove(a Address) error {
 		err = k.deleteAddress(link.Attrs().Index, a.Prefix, true)
 	}
 	if err != nil && !errors.Is(err, unix.EADDRNOTAVAIL) && !errors.Is(err, unix.ENODEV) {
-		return fmt.Errorf("remove %s: %w", a, explain(err))
+		return fmt.Errorf("cannot remove %s: %w", a, explain(err))
 	}
 	return nil
 }
@@ -175,14 +175,14 @@ const maxPrefixLengths = 33
 // address or the interface does not exist.
 func (k *Kernel) Delete(a Address) error {
 	if err := a.Check(); err != nil {
-		return fmt.Errorf("delete address %w", err)
+		return fmt.Errorf("cannot delete address %w", err)
 	}
 	link, err := k.index(a.Interface)
 	if errors.Is(err, ErrInterface) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("delete %s: %w", a, err)
+		return fmt.Errorf("cannot delete %s: %w", a, err)
 	}
 	// If this fails, which happens only if deleting fails, too, the VIP is deleted all the same: it is less
 	// harmful to lose an address of the host than to have two holders.
@@ -204,7 +204,7 @@ func (k *Kernel) Delete(a Address) error {
 		err = explain(err)
 	}
 	if err := errors.Join(err, others); err != nil {
-		return fmt.Errorf("delete %s: %w", a, err)
+		return fmt.Errorf("cannot delete %s: %w", a, err)
 	}
 	return nil
 }
@@ -244,12 +244,12 @@ func (k *Kernel) Has(a Address) (bool, error) {
 func (k *Kernel) Entries(iface string) ([]holding.Entry, error) {
 	link, err := k.index(iface)
 	if err != nil {
-		return nil, fmt.Errorf("list addresses: %w", err)
+		return nil, fmt.Errorf("cannot list addresses: %w", err)
 	}
 	four, err4 := addressesOn(k.requests[unix.NETLINK_ROUTE], link.Attrs().Index, unix.AF_INET)
 	six, err6 := addressesOn(k.requests[unix.NETLINK_ROUTE], link.Attrs().Index, unix.AF_INET6)
 	if err := errors.Join(err4, err6); err != nil {
-		return nil, fmt.Errorf("list addresses of %s: %w", iface, err)
+		return nil, fmt.Errorf("cannot list addresses of %s: %w", iface, err)
 	}
 	entries := make([]holding.Entry, 0, len(four)+len(six))
 	for _, a := range append(four, six...) {
@@ -308,7 +308,7 @@ func (k *Kernel) PromoteSecondaries(link netlink.Link) error {
 	request.AddData(message)
 	request.AddData(spec)
 	if _, err := request.Execute(unix.NETLINK_ROUTE, 0); err != nil {
-		return fmt.Errorf("set promote_secondaries of %s: %w", link.Attrs().Name, explain(err))
+		return fmt.Errorf("cannot set promote_secondaries of %s: %w", link.Attrs().Name, explain(err))
 	}
 	k.mu.Lock()
 	k.promoting[index] = true
@@ -357,7 +357,7 @@ func linkError(iface string, err error) error {
 	case errors.As(err, &missing):
 		return fmt.Errorf("interface %s does not exist (`ip link` lists the existing interfaces): %w", iface, ErrInterface)
 	default:
-		return fmt.Errorf("look up interface %s: %w", iface, err)
+		return fmt.Errorf("cannot look up interface %s: %w", iface, err)
 	}
 }
 
@@ -366,7 +366,7 @@ func linkError(iface string, err error) error {
 func explain(err error) error {
 	switch {
 	case errors.Is(err, unix.EPERM), errors.Is(err, unix.EACCES):
-		return fmt.Errorf("%w: needs CAP_NET_ADMIN and CAP_NET_RAW: run as root, or give the unit "+
+		return fmt.Errorf("%w: this needs CAP_NET_ADMIN and CAP_NET_RAW: run as root, or give the unit "+
 			"AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW", err)
 	case errors.Is(err, unix.ENETDOWN), errors.Is(err, unix.ENXIO), errors.Is(err, unix.ENODEV):
 		return fmt.Errorf("%w: %w", err, ErrInterface)

@@ -31,7 +31,7 @@ func (k *Kernel) SolicitOnce(iface string, from, neighbour netip.Addr, known MAC
 func (k *Kernel) solicit(iface string, from, neighbour netip.Addr, known MAC, goesOn func(sent int) bool) (answerer MAC, err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("send an ARP or neighbour discovery request for %s on %s: %w", neighbour, iface, err)
+			err = fmt.Errorf("cannot send an ARP or neighbour discovery request for %s on %s: %w", neighbour, iface, err)
 		}
 	}()
 	link, err := k.link(iface)

@@ -26,7 +26,7 @@ const flushTakes = 50 * time.Millisecond
 func (k *Kernel) KeepSubnets(ctx context.Context, claimOf func(Address) string, done func(claim string, a Address, err error)) error {
 	removals := netwatch.Subscription{Groups: []uint{unix.RTNLGRP_IPV4_ROUTE}, Filter: lostSubnetsOnly()}
 	if err := removals.Follow(ctx, func(s *netwatch.Stream) error { return k.keepSubnets(s, claimOf, done) }); err != nil {
-		return fmt.Errorf("watch the routes to the VIPs' subnets: %w", err)
+		return fmt.Errorf("cannot watch the routes to the VIPs' subnets: %w", err)
 	}
 	return nil
 }

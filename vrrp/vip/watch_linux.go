@@ -32,7 +32,7 @@ func (k *Kernel) Watch(ctx context.Context, emit func(Event)) error {
 		err = netwatch.Subscription{Groups: groups, Filter: filter}.Follow(ctx, func(s *netwatch.Stream) error { return w.follow(s, k) })
 	}
 	if err != nil && ctx.Err() == nil {
-		return fmt.Errorf("watch links and addresses: %w", err)
+		return fmt.Errorf("cannot watch links and addresses: %w", err)
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func (k *Kernel) dumpInto(s *state) error {
 	links.AddData(nl.NewIfInfomsg(unix.AF_UNSPEC))
 	messages, err := links.Execute(unix.NETLINK_ROUTE, unix.RTM_NEWLINK)
 	if err != nil {
-		return fmt.Errorf("list links: %w", err)
+		return fmt.Errorf("cannot list links: %w", err)
 	}
 	for _, data := range messages {
 		if index, l, ok := parseLink(data); ok {
@@ -81,7 +81,7 @@ func (k *Kernel) dumpInto(s *state) error {
 	addresses.AddData(nl.NewIfAddrmsg(unix.AF_UNSPEC))
 	messages, err = addresses.Execute(unix.NETLINK_ROUTE, unix.RTM_NEWADDR)
 	if err != nil {
-		return fmt.Errorf("list addresses: %w", err)
+		return fmt.Errorf("cannot list addresses: %w", err)
 	}
 	for _, data := range messages {
 		// If a link appeared after the links were listed, leave its addresses to the notifications, which

@@ -131,7 +131,7 @@ func (p *plan) choose(all []hostAddress) mesh.Networks {
 func hostAddresses() ([]hostAddress, error) {
 	ifaces, err := net.Interfaces()
 	if err != nil {
-		return nil, fmt.Errorf("list interfaces: %w", err)
+		return nil, fmt.Errorf("cannot list interfaces: %w", err)
 	}
 	names := map[int]string{}
 	for _, iface := range ifaces {
@@ -139,7 +139,7 @@ func hostAddresses() ([]hostAddress, error) {
 	}
 	list, err := netlink.AddrList(nil, netlink.FAMILY_ALL)
 	if err != nil {
-		return nil, fmt.Errorf("list addresses: %w", err)
+		return nil, fmt.Errorf("cannot list addresses: %w", err)
 	}
 	var all []hostAddress
 	for _, a := range list {

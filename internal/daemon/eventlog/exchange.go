@@ -214,7 +214,7 @@ func (x *exchange) send(to string, text []byte) bool {
 	return x.sends.TryGo(func() error {
 		err := x.mesh.SendReliable(to, text)
 		if err != nil {
-			x.logger.Debug("send history", "peer", to, "err", err)
+			x.logger.Debug("cannot send the event history to another member", "peer", to, "err", err)
 		}
 		return nil
 	})

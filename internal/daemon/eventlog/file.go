@@ -40,7 +40,7 @@ type stored struct {
 func readFiles(stateDir string) (stored, error) {
 	files, err := linelog.Read(Path(stateDir))
 	if err != nil {
-		return stored{}, fmt.Errorf("read the cluster's event history: %w", err)
+		return stored{}, fmt.Errorf("cannot read the cluster's event history: %w", err)
 	}
 	found := stored{full: len(files) > linelog.KeepFiles}
 	for _, file := range files {

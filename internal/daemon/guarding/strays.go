@@ -113,7 +113,7 @@ func (gs *Guards) stopWhileWaiting(ctx context.Context, claim string, set settin
 	defer g.close()
 	for wait.Pause(ctx, strayEvery) {
 		if state, _ := g.only.Glance(ctx); state == guard.Running { // one that is unknown cannot be stopped either
-			gs.bg.Limited.Warn("guarded services are running on a node that is not taking part in the cluster: "+
+			gs.bg.Limited.Warn("guarded services are running on this node, which is not taking part in the cluster: "+
 				"stopping them", "claim", claim)
 			if err := g.only.Stop(ctx); err != nil && ctx.Err() == nil {
 				gs.bg.Limited.Error("solovip cannot verify that the guarded services have stopped", "claim", claim, "err", err)

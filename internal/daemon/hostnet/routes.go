@@ -95,7 +95,7 @@ func (h *Host) keepSubnets() {
 func (h *Host) subnetRestored(claim string, a holding.Address, err error) {
 	if err != nil {
 		h.bg.Limited.Error("restoring the route to a VIP's subnet failed",
-			"err", fmt.Errorf("add the route to the subnet of %s: %w", a, err))
+			"err", fmt.Errorf("cannot add the route to the subnet of %s: %w", a, err))
 		return
 	}
 	h.Repairs.Add("route", claim, a.String()+": the route to its subnet was missing")

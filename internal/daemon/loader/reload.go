@@ -95,7 +95,7 @@ func (l *Loader) Verify(r latest.Result[Configuration]) error {
 			fmt.Errorf("the file selects mode %v, but the cluster is running in mode %v, so after a restart this node would take no "+
 				"VIP; %s; nothing was changed",
 				to, from, permission.ModeBack(from, to)),
-			status.IfBlocksLost + status.Join + "; or " + putBack,
+			putBack + "; or, " + status.IfBlocksLost + status.Join,
 		}
 	}
 	return refusalError{errCluster, restart}

@@ -18,7 +18,7 @@ func stoppingChecks(cfg *config.Config) (all []config.IdleCheck) {
 		}
 		alone := config.Config{Scripts: []config.Script{s}, Instances: cfg.Instances}
 		if found := upgrade.CheckScripts(&alone, files.read); len(found) > 0 {
-			const why = "stops keepalived, which does not stop solovip"
+			const why = "stops keepalived rather than solovip"
 			all = append(all, config.IdleCheck{Kind: "script", Name: s.Name, Pos: found[0].Pos, Why: why, Remedy: found[0].Remedy})
 		}
 	}

@@ -30,7 +30,8 @@ func (p *Previewer) checkUnloadedEdit(ctx context.Context) error {
 	}
 	if harm != "" {
 		return fmt.Errorf("the configuration was edited but has not been reloaded, and the upgrade would load that edit. "+
-			"On the holder, %s. Undo the edit, or load it with `solovip reload --all`", harm)
+			"Whenever this node is the holder, the edit has this effect: %s. "+
+			"Undo the edit, or load it with `solovip reload --all`", harm)
 	}
 	return nil
 }

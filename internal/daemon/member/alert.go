@@ -160,7 +160,7 @@ func (a *Alerts) tell(ctx context.Context, command pager, now Surroundings, verd
 		Problem []health.Problem `json:"problems"`
 	}{command.cluster, now.Member, verdict, now.Problems})
 	if err != nil {
-		return fmt.Errorf("encode the incident as JSON for the alert command: %w", err)
+		return fmt.Errorf("cannot encode the incident as JSON for the alert command: %w", err)
 	}
 	text = strings.ReplaceAll(text, "\x00", " ") // no program starts with that in its environment
 	command.Env = []string{"SOLOVIP_VERDICT=" + verdict.String(), "SOLOVIP_TEXT=" + text, "SOLOVIP_JSON=" + string(object)}

@@ -120,7 +120,7 @@ func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		if !errors.Is(err, background.ErrNoAnswer) && !format.Refused(err) {
 			aside, asideErr := durable.SetAside(path)
-			err = errors.Join(fmt.Errorf("kept as %s: %w", cmp.Or(aside, path), err), asideErr)
+			err = errors.Join(fmt.Errorf("the unusable file was kept as %s: %w", cmp.Or(aside, path), err), asideErr)
 		}
 		log.Error("this node's state file cannot be used, so its saved state is lost, including any standby mode. "+
 			"If this node is in a cluster, it takes no VIP until every other node has answered", "err", err)
@@ -137,7 +137,7 @@ func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
 	})
 	if err != nil {
 		log.Error("this node's state file cannot be written: free some disk space, or repair the state directory. "+
-			"If this node is in a cluster, it takes no VIP until then", "err", err)
+			"If this node is in a cluster, it takes no VIP until the file can be written", "err", err)
 	}
 	return s
 }
@@ -198,7 +198,7 @@ func (s *Store) Change(do func(*Stored)) error {
 	s.mu.Unlock()
 	// After a crash there is either the old file or the new one.
 	if err := s.file.WriteJSON(data); err != nil {
-		return fmt.Errorf("write the node's state: %w", err)
+		return fmt.Errorf("cannot write the node's state: %w", err)
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ func replaceShared(path string, text []byte) error {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", path, errors.Join(err, f.Close(), os.Remove(f.Name())))
+		return fmt.Errorf("cannot write %s: %w", path, errors.Join(err, f.Close(), os.Remove(f.Name())))
 	}
 	return f.Close() // only now: watchers wait until a file of that name is closed
 }

@@ -64,7 +64,7 @@ func parentID() ([]byte, error) {
 	}
 	stat, err := parent.Stat()
 	if err != nil {
-		return nil, fmt.Errorf("read the start time of process %d: %w", parent.PID, err)
+		return nil, fmt.Errorf("cannot read the start time of process %d: %w", parent.PID, err)
 	}
 	return fmt.Appendf(nil, "%d %d", parent.PID, stat.Starttime), nil
 }

@@ -55,7 +55,7 @@ func (c *Commands) forward(ctx context.Context, holder, claim, to string) (strin
 	case errors.Is(err, peercall.ErrSilent):
 		return "", fmt.Errorf("the holder %w; nothing was done: see `solovip status`, or run this command on %s", err, holder)
 	case errors.Is(err, peercall.ErrUnconfirmed):
-		return "", fmt.Errorf("the holder %w. The handover may have begun; if not, it will not begin later. "+
+		return "", fmt.Errorf("the holder %w. The handover may have begun; if it has not begun yet, it will not begin later. "+
 			"Check `solovip status`, or repeat this command", err)
 	}
 	return text, err

@@ -35,7 +35,7 @@ func lock(runDir string, flags, how int) (*os.File, error) {
 		return nil, err
 	}
 	if err := unix.Flock(int(file.Fd()), how); err != nil {
-		return nil, errors.Join(fmt.Errorf("lock %s: %w", file.Name(), err), file.Close())
+		return nil, errors.Join(fmt.Errorf("cannot lock %s: %w", file.Name(), err), file.Close())
 	}
 	return file, nil
 }

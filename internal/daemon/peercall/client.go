@@ -101,7 +101,7 @@ func decode(a arbiter.Answer) (r reply, err error) {
 		return r, fmt.Errorf("%s %w", a.From, ErrOldRelease)
 	}
 	if err := json.Unmarshal([]byte(a.Reply), &r); err != nil {
-		return r, fmt.Errorf("read the answer of %s: %w", a.From, err)
+		return r, fmt.Errorf("cannot read the answer of %s: %w", a.From, err)
 	}
 	if r.Error != "" {
 		return r, fmt.Errorf("%s answers: %s", a.From, r.Error)

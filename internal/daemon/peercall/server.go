@@ -73,7 +73,7 @@ func (s *Server) send(r arbiter.Request, result reply) {
 func (s *Server) handle(ctx context.Context, r arbiter.Request) (reply, error) {
 	var c call
 	if err := json.Unmarshal([]byte(r.Has), &c); err != nil {
-		return reply{}, fmt.Errorf("read the request: %w", err)
+		return reply{}, fmt.Errorf("cannot read the request: %w", err)
 	}
 	caller, isMember := s.Members().Member(r.From)
 	switch {

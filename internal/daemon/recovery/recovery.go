@@ -141,7 +141,7 @@ func (r *Recovery) CleanUp(ctx context.Context) error {
 		c := r.host.Run.Data.Claims[name]
 		if c.Gated {
 			if err := r.host.LockGate(); err != nil {
-				return fmt.Errorf("resource group %s: clean up after solovip's previous run: %w", name, err)
+				return fmt.Errorf("resource group %s: cannot clean up after solovip's previous run: %w", name, err)
 			}
 		}
 		on, err := r.anyThere(c, listed)
@@ -152,7 +152,7 @@ func (r *Recovery) CleanUp(ctx context.Context) error {
 			err = r.host.Gate.Unguard(executor.Gated(c.Addresses))
 		}
 		if err != nil {
-			return fmt.Errorf("resource group %s: clean up after solovip's previous run: %w", name, err)
+			return fmt.Errorf("resource group %s: cannot clean up after solovip's previous run: %w", name, err)
 		}
 		if on {
 			r.found.On = append(r.found.On, name)
@@ -213,7 +213,7 @@ func (r *Recovery) Sweep(ctx context.Context) error {
 		r.host.Routing.Sweep(name, s.Claims[name].Extras)
 		off, err := r.host.Placer.Drop(name, s.Claims[name].Addresses)
 		if err != nil {
-			return fmt.Errorf("resource group %s: clean up after solovip's previous run: %w", name, err)
+			return fmt.Errorf("resource group %s: cannot clean up after solovip's previous run: %w", name, err)
 		}
 		if err := r.host.Unguard(off); err != nil {
 			return fmt.Errorf("resource group %s: %w", name, err)

@@ -78,7 +78,7 @@ func (m *member) watch(ctx context.Context, atLeast time.Duration) halt {
 		failed, pending := p.Troubles.Since(m.plan.Troubles, m.plan.Down)
 		switch {
 		case len(failed) > 0:
-			const next = "correct the files on each node, " + again + "; if this is intended, " + byHand
+			const next = "correct the files on each node, " + again + "; if the new problem is expected, " + byHand
 			return halt{why: m.name + " has a new problem after the reload: " + failed[0].Text, next: next}
 		case len(pending) > 0:
 			awaited = pending[0].Text

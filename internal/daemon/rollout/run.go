@@ -146,14 +146,14 @@ func difference(members []*member) halt {
 	}
 	return halt{
 		why:  "the nodes' configurations would differ: see the \"peer\" lines in the preview for " + members[0].name,
-		next: "make the same change on each node, " + again + "; if they are meant to differ, " + byHand,
+		next: "make the same change on each node, " + again + "; if the configurations are meant to differ, " + byHand,
 	}
 }
 
 func loss(members []*member) halt {
 	for _, m := range members {
 		if losses := m.plan.Outcome.Losses; len(losses) > 0 {
-			const next = "correct the files; if this is intended: solovip reload --all --yes"
+			const next = "correct the files; if the loss of service is intended: solovip reload --all --yes"
 			return halt{why: "clients would lose service. On " + m.name + ", " + losses[0], next: next, loss: true}
 		}
 	}

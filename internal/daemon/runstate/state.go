@@ -62,7 +62,7 @@ type Claim = restart.Claim
 func Open(dir string) (*State, error) {
 	boot, err := boottime.ID()
 	if err != nil {
-		return nil, fmt.Errorf("read solovip's state file in the run directory: %w", err)
+		return nil, fmt.Errorf("cannot read solovip's state file in the run directory: %w", err)
 	}
 	if err := guard.CheckFormats(dir); err != nil {
 		return nil, member.NewerError{Err: err}
@@ -73,7 +73,7 @@ func Open(dir string) (*State, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 	case format.Refused(err):
-		return nil, member.NewerError{Err: fmt.Errorf("read %s: %w", r.path, err)}
+		return nil, member.NewerError{Err: fmt.Errorf("cannot read %s: %w", r.path, err)}
 	case err != nil:
 		aside, asideErr := durable.SetAside(r.path)
 		r.Damage = errors.Join(fmt.Errorf("solovip's state file in the run directory is damaged, and was kept as %s: %w",
@@ -178,7 +178,7 @@ func (r *State) Write() error {
 	defer func(begin time.Time) { r.rested = begin.Add(10 * time.Since(begin)) }(time.Now())
 	text, err := r.encode()
 	if err != nil {
-		return fmt.Errorf("encode solovip's state file for the run directory: %w", err)
+		return fmt.Errorf("cannot encode solovip's state file for the run directory: %w", err)
 	}
 	if r.foreign != nil {
 		text = format.Keep[Data](r.foreign, text)
@@ -207,7 +207,7 @@ func (r *State) SetAddresses(name string, addrs []holding.Address) error {
 	r.Data.Claims[name] = c
 	if err := r.Write(); err != nil {
 		r.Data.Claims[name] = before
-		return fmt.Errorf("record the VIPs of resource group %s: %w", name, err)
+		return fmt.Errorf("cannot record the VIPs of resource group %s: %w", name, err)
 	}
 	return nil
 }

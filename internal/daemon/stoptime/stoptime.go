@@ -170,12 +170,12 @@ func (k *Keeper) Restore(ctx context.Context) {
 func (k *Keeper) unload(ctx context.Context) error {
 	systemd, err := dbus.NewSystemdConnectionContext(ctx)
 	if err != nil {
-		return fmt.Errorf("connect to systemd: %w", err)
+		return fmt.Errorf("cannot connect to systemd: %w", err)
 	}
 	defer systemd.Close()
 	property, err := systemd.GetUnitPropertyContext(ctx, k.unit, "DropInPaths")
 	if err != nil {
-		return fmt.Errorf("query systemd for the drop-ins of %s: %w", k.unit, err)
+		return fmt.Errorf("cannot query systemd for the drop-ins of %s: %w", k.unit, err)
 	}
 	loaded, _ := property.Value.Value().([]string) // systemd's interface fixes the type
 	if !slices.Contains(loaded, k.file) {
@@ -184,7 +184,7 @@ func (k *Keeper) unload(ctx context.Context) error {
 	k.log.Info("reloading systemd, because it is still using the temporary TimeoutStopSec= from solovip's last shutdown",
 		"unit", k.unit)
 	if err := systemd.ReloadContext(ctx); err != nil {
-		return fmt.Errorf("reload systemd: %w", err)
+		return fmt.Errorf("cannot reload systemd: %w", err)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ func List() (map[string]string, error) {
 		links, err = netlink.LinkList()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list interfaces: %w", err)
+		return nil, fmt.Errorf("cannot list interfaces: %w", err)
 	}
 	names := map[string]string{}
 	for _, link := range links {

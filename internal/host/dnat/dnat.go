@@ -28,12 +28,12 @@ func MayTranslate(to netip.AddrPort) (bool, error) {
 	}
 	conn, err := nftables.New(nftables.AsLasting())
 	if err != nil {
-		return false, fmt.Errorf("open nftables: %w", err)
+		return false, fmt.Errorf("cannot open nftables: %w", err)
 	}
 	defer func() { _ = conn.CloseLasting() }() // it was only read
 	chains, err := conn.ListChains()
 	if err != nil {
-		return false, fmt.Errorf("list the chains of nftables: %w", err)
+		return false, fmt.Errorf("cannot list the chains of nftables: %w", err)
 	}
 	chains = translating(chains, family)
 	if len(chains) > maxChains {
@@ -42,7 +42,7 @@ func MayTranslate(to netip.AddrPort) (bool, error) {
 	for _, chain := range chains {
 		rules, err := conn.GetRules(chain.Table, chain)
 		if err != nil {
-			return false, fmt.Errorf("list the rules of chain %s: %w", chain.Name, err)
+			return false, fmt.Errorf("cannot list the rules of chain %s: %w", chain.Name, err)
 		}
 		if slices.ContainsFunc(rules, func(r *nftables.Rule) bool { return mayTranslate(r.Exprs, to) }) {
 			return true, nil

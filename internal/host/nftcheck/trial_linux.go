@@ -69,7 +69,7 @@ func run(steps []Step) error {
 		_, err = c.ListTables()
 	}
 	if err != nil {
-		return fmt.Errorf("ask for nf_tables: %w", err)
+		return fmt.Errorf("cannot query nf_tables: %w", err)
 	}
 	for i, step := range steps {
 		if err := try(steps[:i+1]); err != nil {

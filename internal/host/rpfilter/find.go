@@ -34,7 +34,7 @@ func (f *Finder) Find() (all []Filter, err error) {
 	if f.conn == nil {
 		keep := nftables.WithSockOptions(func(raw *netlink.Conn) error { f.raw = raw; return nil })
 		if f.conn, err = nftables.New(nftables.AsLasting(), keep); err != nil {
-			return nil, fmt.Errorf("open nftables: %w", err)
+			return nil, fmt.Errorf("cannot open nftables: %w", err)
 		}
 	}
 	chains, err := f.conn.ListChains()
@@ -52,7 +52,7 @@ func (f *Finder) Find() (all []Filter, err error) {
 	}
 	if err != nil {
 		f.Close() // a part of an answer may be left in the socket
-		return all, fmt.Errorf("list the rules of nftables: %w", err)
+		return all, fmt.Errorf("cannot list the rules of nftables: %w", err)
 	}
 	return all, nil
 }

@@ -36,7 +36,7 @@ func Main(six bool) ([]netlink.Route, error) {
 	})
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("list routes: %w", err)
+		return nil, fmt.Errorf("cannot list routes: %w", err)
 	case len(all) > MostRoutes:
 		return nil, fmt.Errorf("this host's main routing table has more than %d routes, which is too many for solovip to copy",
 			MostRoutes)
@@ -54,7 +54,7 @@ type Path struct {
 func PathOf(l holding.Link, main []netlink.Route) (Path, error) {
 	link, err := netlink.LinkByName(l.Name)
 	if err != nil {
-		return Path{}, fmt.Errorf("look up interface %s: %w", l.Name, err)
+		return Path{}, fmt.Errorf("cannot look up interface %s: %w", l.Name, err)
 	}
 	own, base := link.Attrs().Index, link.Attrs().ParentIndex
 	p := Path{table: firstTable + own}

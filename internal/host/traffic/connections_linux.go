@@ -36,7 +36,7 @@ func readConnections(addresses []netip.Addr) (map[cookie]counters, error) {
 	}
 	for _, family := range []byte{unix.AF_INET, unix.AF_INET6} { // a socket for IPv6 may have clients with IPv4
 		if err := l.read(family); err != nil {
-			return nil, fmt.Errorf("list the TCP connections: %w", err)
+			return nil, fmt.Errorf("cannot list the TCP connections: %w", err)
 		}
 	}
 	return l.found, nil

@@ -15,22 +15,22 @@ import (
 func Save(result *netns.Result) error {
 	history, err := json.MarshalIndent(result.History, "", "  ")
 	if err != nil {
-		return fmt.Errorf("encode the run's history as JSON: %w", err)
+		return fmt.Errorf("cannot encode the run's history as JSON: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "solovip-failed-")
 	if err != nil {
-		return fmt.Errorf("create a directory for the logs: %w", err)
+		return fmt.Errorf("cannot create a directory for the logs: %w", err)
 	}
 	for i, log := range result.Logs {
 		path := filepath.Join(dir, log.Host+".log")
 		if err := os.WriteFile(path, []byte(strings.Join(log.Tail, "\n")+"\n"), 0o644); err != nil {
-			return fmt.Errorf("save the log of %s: %w", log.Host, err)
+			return fmt.Errorf("cannot save the log of %s: %w", log.Host, err)
 		}
 		result.Logs[i].Path = path
 	}
 	result.Dir = dir
 	if err := os.WriteFile(filepath.Join(dir, "history.json"), history, 0o644); err != nil {
-		return fmt.Errorf("save the run's history: %w", err)
+		return fmt.Errorf("cannot save the run's history: %w", err)
 	}
 	return nil
 }
