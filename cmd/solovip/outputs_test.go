@@ -68,7 +68,7 @@ func TestManualShowsVirtualServers(t *testing.T) {
 			{Addr: addr("10.9.0.1:80"), Up: true, SinceMS: 3 * hour, Weight: 8, Target: 8, InTable: true, Connections: &lvs.Connections{Active: 120, Inactive: 7}},
 			{Addr: addr("10.9.0.2:80"), Up: true, SinceMS: 40_000, Weight: 2, Target: 4, InTable: true, Growing: true, Connections: &lvs.Connections{}},
 			{Addr: addr("10.9.0.3:80"), Up: true, SinceMS: 3 * hour, InTable: true, Override: "drain", Connections: &lvs.Connections{Active: 1}},
-			{Addr: addr("10.9.0.4:80"), SinceMS: 90_000, Target: 4, Why: "connect 10.9.0.4:80: connection refused"},
+			{Addr: addr("10.9.0.4:80"), SinceMS: 90_000, Target: 4, Why: "cannot connect to 10.9.0.4:80: connection refused"},
 		},
 	}
 	serveAs(t, control.LVSDir(dir), control.Server{LVS: func() lvs.Snapshot { return lvs.Snapshot{Known: true, Servers: []lvs.ServerStatus{web}} }})
