@@ -150,7 +150,7 @@ func (l *loader) readPrefix(w syntax.Word) (netip.Prefix, bool) {
 	if mask, err := netip.ParseAddr(length); err == nil && mask.Is4() && addr.Is4() {
 		remedy = "use a prefix length instead: " + text + "/" + strconv.Itoa(maskBits(mask))
 	}
-	l.Warn(w, remedy, "bad prefix length in %s: %d is used", quote(w.Text), addr.BitLen())
+	l.Warn(w, remedy, "bad prefix length in %s: the prefix length %d is used", quote(w.Text), addr.BitLen())
 	return netip.PrefixFrom(addr, addr.BitLen()), true
 }
 

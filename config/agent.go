@@ -49,7 +49,7 @@ func (l *loader) readAgent(f *Fencing, block *syntax.Node) {
 // agentKey reads one key of an agent.
 func (l *loader) agentKey(a *Agent, key, value syntax.Word) {
 	seconds := func(to *time.Duration, least time.Duration) {
-		if t, ok := l.Duration(key.Text, value, least, time.Hour, "it cannot be used"); ok {
+		if t, ok := l.Duration(key.Text, value, least, time.Hour, "this value cannot be used"); ok {
 			*to = t
 		}
 	}
@@ -71,7 +71,7 @@ func (l *loader) agentKey(a *Agent, key, value syntax.Word) {
 	case "verify":
 		seconds(&a.Verify, 0)
 	case "retries":
-		if v, ok := l.Number(Error, "retries", value, 0, 100, "it cannot be used"); ok {
+		if v, ok := l.Number(Error, "retries", value, 0, 100, "this value cannot be used"); ok {
 			a.Retries = v
 		}
 	default:

@@ -104,7 +104,7 @@ func (l *loader) readCluster(block *syntax.Node) {
 		case "witness":
 			l.readMember(c, n, &c.Witnesses)
 		case "mesh_port":
-			if v, ok := l.Number(Error, "mesh_port", w, 1, 65535, "it cannot be used"); ok {
+			if v, ok := l.Number(Error, "mesh_port", w, 1, 65535, "this value cannot be used"); ok {
 				c.MeshPort = uint16(v)
 			}
 		case "mesh_network":
@@ -347,7 +347,7 @@ func (l *loader) readTiming(wit *Witness, args []syntax.Word) {
 	}
 	wit.Timing.Name = "custom"
 	for i, to := range []*time.Duration{&wit.Timing.Renew, &wit.Timing.Hold, &wit.Timing.Wait} {
-		t, ok := l.Duration("timing", args[i], 10*time.Millisecond, time.Hour, "it cannot be used")
+		t, ok := l.Duration("timing", args[i], 10*time.Millisecond, time.Hour, "this value cannot be used")
 		if !ok {
 			return
 		}

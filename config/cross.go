@@ -249,7 +249,8 @@ func (l *loader) crossClaims() {
 		f := Finding{Pos: name.Pos, Width: 1, Severity: Error, Remedy: "use a shorter name on all nodes"}
 		switch {
 		case i == arbiter.MaxClaims:
-			f.Text = fmt.Sprintf("a cluster can have at most %d resource groups, and this one exceeds the limit", arbiter.MaxClaims)
+			f.Text = fmt.Sprintf("a cluster can have at most %d resource groups, and this group is beyond that limit",
+				arbiter.MaxClaims)
 			f.Remedy = "combine instances that can fail over together in a vrrp_sync_group"
 		case len(name.Text) > arbiter.MaxClaimName:
 			f.Text = fmt.Sprintf("this name is %d bytes long, but the limit in a cluster is %d", len(name.Text), arbiter.MaxClaimName)

@@ -572,7 +572,8 @@ func TestScriptWithoutExecuteBit(t *testing.T) {
 		t.Fatal(err)
 	}
 	opt := Options{Dir: "/", FS: oneFile("vrrp_instance V {\ninterface eth0\nvirtual_router_id 1\nnotify " + script + "\nvirtual_ipaddress {\n10.0.0.3\n}\n}\n")}
-	if _, report := Load("x.conf", opt); len(report.Findings) != 1 || !strings.HasPrefix(report.Findings[0].Remedy, "run chmod +x on it") {
+	if _, report := Load("x.conf", opt); len(report.Findings) != 1 ||
+		!strings.HasPrefix(report.Findings[0].Remedy, "run chmod +x on the script") {
 		t.Errorf("findings %+v, want one that names chmod", report.Findings)
 	}
 	if err := os.Chmod(script, 0o700); err != nil {

@@ -71,11 +71,12 @@ func (l *loader) readGlobal(block *syntax.Node) {
 				g.DelayAfterBoot = d
 			}
 		case "vrrp_garp_interval":
-			if d, ok := l.Seconds(Warning, n.Keyword(), w, 0, maxGARPDelay, "the packets are sent without a pause"); ok {
+			if d, ok := l.Seconds(Warning, n.Keyword(), w, 0, maxGARPDelay, "gratuitous ARPs are sent without a pause"); ok {
 				l.garp.interval = d
 			}
 		case "vrrp_gna_interval":
-			if d, ok := l.Seconds(Warning, n.Keyword(), w, 0, maxGARPDelay, "the packets are sent without a pause"); ok {
+			if d, ok := l.Seconds(Warning, n.Keyword(), w, 0, maxGARPDelay,
+				"unsolicited neighbour advertisements are sent without a pause"); ok {
 				l.garp.naInterval = d
 			}
 		case "vrrp_min_garp":

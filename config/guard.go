@@ -174,7 +174,7 @@ func (l *loader) readGuardCare(g *Guard, n *syntax.Node, w syntax.Word) {
 	}
 	switch k := n.Keyword(); k {
 	case "health_fall":
-		if v, ok := l.Number(Error, k, w, 1, 100, "it cannot be used"); ok {
+		if v, ok := l.Number(Error, k, w, 1, 100, "this value cannot be used"); ok {
 			g.HealthFall = v
 		}
 	case "restart":
@@ -184,7 +184,7 @@ func (l *loader) readGuardCare(g *Guard, n *syntax.Node, w syntax.Word) {
 			g.Restarts = v
 		}
 	default:
-		if t, ok := l.Duration(k, w, shortest, time.Hour, "it cannot be used"); ok {
+		if t, ok := l.Duration(k, w, shortest, time.Hour, "this value cannot be used"); ok {
 			*times[k] = t
 			given := g.Given
 			g.Given = GivenTimeouts{Start: given.Start || k == "start_timeout", Stop: given.Stop || k == "stop_timeout", Kill: given.Kill || k == "kill_timeout"}

@@ -66,7 +66,8 @@ func (line *healthLine) warnOfLockout(r *reading.Reader) {
 	if !locksOut {
 		return
 	}
-	const harm = "MariaDB and MySQL block a host after max_connect_errors such connections, and then refuse its replication, too"
+	const harm = "MariaDB and MySQL block a host after max_connect_errors connections without a login, " +
+		"and then also refuse replication connections from that host"
 	remedy := "remove try_vip: health " + line.endpoint.Shown
 	r.Advise(*line.tryVIP, remedy, "try_vip connects to port %d without logging in: %s", mysqlPort, harm)
 }

@@ -89,7 +89,8 @@ func (g urlGuard) checkPlace(r *reading.Reader, cfg *Config, protected claimInst
 	if addr := g.endpoint.Address.Addr(); runsWithoutVIP && protected.claimOf(addr) != "" {
 		const remedy = "use 127.0.0.1 or this node's own address; add try_vip to have a backup test the VIP as well"
 		r.Fail(g.url, remedy,
-			"%v is a VIP, but this check also runs on the backups, where it would test the holder's service instead of their own", addr)
+			"%v is a VIP, but this check also runs on the backups, where it would test the holder's service "+
+				"instead of the backup's own", addr)
 	}
 	if g.onlyChecks && cfg.Cluster == nil {
 		r.Advise(g.url, "set up a cluster with `solovip init`",

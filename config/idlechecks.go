@@ -49,7 +49,7 @@ func (c dropCode) inWords() (why, remedy string) {
 	case dropDisabled:
 		return "is disabled until the next reload", "fix the script"
 	case dropWeighted:
-		return "has a weight, but the instance's priority cannot change", "track it without a weight"
+		return "has a weight, which cannot change this instance's priority", "track it without a weight"
 	case dropUnread:
 	}
 	return "is tracked by a line that is ignored", "correct the tracking line or the block around it"

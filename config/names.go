@@ -101,6 +101,6 @@ func (l *loader) interfaceName(keyword string, w syntax.Word, to *string) {
 func (l *loader) noLabel(iface syntax.Word) {
 	if name, _, is := strings.Cut(iface.Text, ":"); is {
 		l.Warn(iface, "use "+name+" as the interface, and add label "+iface.Text+" after the address",
-			"%s is an address label, not an interface: anything that depends on it stays in FAULT", quote(iface.Text))
+			"%s is an address label, not an interface: any instance that depends on this name stays in FAULT", quote(iface.Text))
 	}
 }

@@ -98,7 +98,8 @@ func (l *loader) readOwn(n *syntax.Node) bool {
 			p.SaveDir = w.Text
 		} else {
 			l.Advise(w, "use the full path",
-				"%s %s: a relative path depends on where the daemon was started, so this line is ignored and nothing is saved",
+				"%s %s: a relative path depends on where the daemon was started, so this line is ignored "+
+					"and no copy of the configuration is saved",
 				n.Keyword(), quote(w.Text))
 		}
 	default:

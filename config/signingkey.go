@@ -74,7 +74,7 @@ func (l *loader) keyFile(w syntax.Word, file string) keyFile {
 	switch {
 	case err != nil:
 	case !info.Mode().IsRegular() || info.Size() > longestKeyFile:
-		err = fmt.Errorf("it must be a regular file of at most %d bytes", longestKeyFile)
+		err = fmt.Errorf("a key file must be a regular file of at most %d bytes", longestKeyFile)
 	default:
 		var text []byte
 		text, err = fs.ReadFile(l.opt.files(), file[1:])
@@ -97,7 +97,7 @@ func (o Options) files() fs.FS { return cmp.Or(o.FS, os.DirFS("/")) }
 // stat looks at a file by its full path.
 func (o Options) stat(file string) (fs.FileInfo, error) {
 	if !path.IsAbs(file) {
-		return nil, errors.New("its path is not absolute")
+		return nil, errors.New("the file's path is not absolute")
 	}
 	return fs.Stat(o.files(), path.Clean(file)[1:])
 }

@@ -40,7 +40,7 @@ var sections = sync.OnceValue(func() map[string][]row { //nolint:gochecknoglobal
 		}
 		f := strings.Split(strings.Trim(line, "|"), "|")
 		if len(f) != 5 || section == "" {
-			panic("config: keywords.md: bad row: " + line)
+			panic("internal error: the built-in keyword table (config/keywords.md) has a bad row: " + line)
 		}
 		for i := range f {
 			f[i] = strings.TrimSpace(f[i])

@@ -59,7 +59,7 @@ func (s *Service) callBack(_ *Authority, r *http.Request) (any, error) {
 	}
 	var q callBackRequest
 	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
-		return nil, fmt.Errorf("the request cannot be read: %w", err)
+		return nil, fmt.Errorf("the request for a firewall test cannot be read: %w", err)
 	}
 	from := netip.AddrPortFrom(s.Addr.Addr(), 0)
 	to := netip.AddrPortFrom(m.Addr, q.Port)

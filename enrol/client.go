@@ -76,7 +76,7 @@ func (t Token) verify(chain []*x509.Certificate) error {
 	i := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return sha256.Sum256(c.Raw) == t.Fingerprint })
 	if i < 1 {
 		return fmt.Errorf("the host at %v has a different certificate authority than the join token expects: either the token is from "+
-			"a different cluster, or another host is impersonating the right one", t.Server)
+			"a different cluster, or another host is impersonating the host that issued the token", t.Server)
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(chain[i])
@@ -135,7 +135,7 @@ func (id Identity) trust() (*tls.Config, tls.Certificate, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(id.CA) {
-		return nil, pair, errors.New("there is no certificate in the CA's file")
+		return nil, pair, errors.New("this host's CA certificate file contains no certificate")
 	}
 	return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: roots, Certificates: []tls.Certificate{pair}}, pair, nil
 }
@@ -144,11 +144,11 @@ func (id Identity) trust() (*tls.Config, tls.Certificate, error) {
 func ask(ctx context.Context, server netip.AddrPort, what string, trust *tls.Config, dial func(context.Context, string, string) (net.Conn, error), q any) (Host, error) {
 	body, err := json.Marshal(q)
 	if err != nil {
-		return Host{}, fmt.Errorf("cannot encode the request: %w", err)
+		return Host{}, fmt.Errorf("internal error: cannot encode the request to the enrolment service: %w", err)
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+server.String()+"/v1/"+what, bytes.NewReader(body))
 	if err != nil {
-		return Host{}, fmt.Errorf("cannot create a request to %v: %w", server, err)
+		return Host{}, fmt.Errorf("cannot create a request to the enrolment service at %v: %w", server, err)
 	}
 	client := &http.Client{Timeout: patience, Transport: &http.Transport{TLSClientConfig: trust, DialContext: dial, DisableKeepAlives: true}}
 	answer, err := client.Do(r)
@@ -158,14 +158,14 @@ func ask(ctx context.Context, server netip.AddrPort, what string, trust *tls.Con
 	defer answer.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
 	if err != nil {
-		return Host{}, fmt.Errorf("cannot read the response from %v: %w", server, err)
+		return Host{}, fmt.Errorf("cannot read the response from the enrolment service at %v: %w", server, err)
 	}
 	if answer.StatusCode != http.StatusOK {
 		return Host{}, fmt.Errorf("%v refused the request: %s", server, strings.TrimSpace(string(text)))
 	}
 	var h Host
 	if err := json.Unmarshal(text, &h); err != nil {
-		return Host{}, fmt.Errorf("the response from %v cannot be parsed: %w", server, err)
+		return Host{}, fmt.Errorf("the response from the enrolment service at %v cannot be parsed: %w", server, err)
 	}
 	return h, nil
 }
@@ -189,5 +189,5 @@ func unanswered(server netip.AddrPort, err error) error {
 			"Correct the wrong clock, and run this again: %w",
 			server.Addr(), time.Now().UTC().Format("2006-01-02 15:04 MST"), cert)
 	}
-	return fmt.Errorf("the request to %v failed: %w", server, err)
+	return fmt.Errorf("the request to the enrolment service at %v failed: %w", server, err)
 }

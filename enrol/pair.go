@@ -26,7 +26,7 @@ func newKey() (crypto.Signer, []byte, error) {
 func keyPEM(key crypto.Signer) ([]byte, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return nil, fmt.Errorf("cannot encode the private key: %w", err)
+		return nil, fmt.Errorf("internal error: cannot encode a new private key: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
@@ -47,7 +47,7 @@ func parsePair(cert, key []byte) (tls.Certificate, error) {
 func request(key crypto.Signer) ([]byte, error) {
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 	if err != nil {
-		return nil, fmt.Errorf("cannot request a certificate: %w", err)
+		return nil, fmt.Errorf("cannot create a certificate signing request: %w", err)
 	}
 	return der, nil
 }
@@ -64,7 +64,7 @@ func serial() *big.Int {
 func parseCert(text []byte) (*x509.Certificate, error) {
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, errors.New("there is no certificate in PEM format")
+		return nil, errors.New("the certificate is missing, or is not in PEM format")
 	}
 	return x509.ParseCertificate(block.Bytes)
 }

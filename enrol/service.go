@@ -152,14 +152,14 @@ func (s *Service) answer(refused *slog.Logger, a *Authority, do func(*Authority,
 func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 	var q joinRequest
 	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
-		return nil, fmt.Errorf("the request cannot be read: %w", err)
+		return nil, fmt.Errorf("the join request cannot be read: %w", err)
 	}
 	if err := a.invited(q.Secret, time.Now()); err != nil {
 		return nil, err
 	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
-		return nil, fmt.Errorf("the address of the host cannot be read: %w", err)
+		return nil, fmt.Errorf("internal error: the source address of the join request cannot be parsed: %w", err)
 	}
 	if from.Port() >= firstUnprivileged { // every user of a balancer has its address, and may have seen the token
 		return nil, fmt.Errorf("the request came from port %d, but only root may join, from a port below %d: run `solovip join` as "+
@@ -209,7 +209,7 @@ func (s *Service) renew(a *Authority, r *http.Request) (any, error) {
 	}
 	var q renewRequest
 	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
-		return nil, fmt.Errorf("the request cannot be read: %w", err)
+		return nil, fmt.Errorf("the request to renew a certificate cannot be read: %w", err)
 	}
 	cert, err := s.sign(a, q.Request, renewal(r.TLS.VerifiedChains[0][0], m.Addr, time.Now()))
 	if err != nil {

@@ -87,7 +87,7 @@ func (a *Authority) Invite(server netip.AddrPort, now time.Time, lasts time.Dura
 		next.Guests[addr] = now
 	}
 	if err := durable.WriteJSON(filepath.Join(a.dir, invitationFile), next, 0o600); err != nil {
-		return t, fmt.Errorf("cannot store the invitation: %w", err)
+		return t, fmt.Errorf("cannot store the record of the new join token: %w", err)
 	}
 	return t, nil
 }
@@ -98,7 +98,7 @@ func (a *Authority) Withdraw(now time.Time) (bool, error) {
 		return false, nil
 	}
 	if err := os.Remove(filepath.Join(a.dir, invitationFile)); err != nil {
-		return false, fmt.Errorf("cannot remove the invitation: %w", err)
+		return false, fmt.Errorf("cannot revoke the join token: %w", err)
 	}
 	return true, nil
 }
@@ -117,16 +117,17 @@ func (a *Authority) Guests(now time.Time, left map[netip.Addr]time.Time) []netip
 func (a *Authority) invitation() (i invitation, err error) {
 	text, err := os.ReadFile(filepath.Join(a.dir, invitationFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return i, errors.New("there is no open invitation: run `solovip invite` on the witness to get a join token")
+		return i, errors.New("no join token is currently valid: run `solovip invite` on the witness to get a join token")
 	}
 	if err != nil {
-		return i, fmt.Errorf("cannot read the invitation: %w", err)
+		return i, fmt.Errorf("cannot read the stored record of the join token: %w", err)
 	}
 	switch err := format.Decode(text, &i); {
 	case format.Refused(err):
-		return i, fmt.Errorf("cannot read the invitation: %w", err)
+		return i, fmt.Errorf("cannot read the stored record of the join token: %w", err)
 	case err != nil:
-		return i, fmt.Errorf("the invitation is damaged; run `solovip invite` on the witness to get a new join token: %w", err)
+		return i, fmt.Errorf("the stored record of the join token is damaged; "+
+			"run `solovip invite` on the witness to get a new join token: %w", err)
 	}
 	return i, nil
 }

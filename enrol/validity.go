@@ -37,7 +37,7 @@ func (a *Authority) Readdress(id Identity, addr netip.Addr, now time.Time) ([]by
 		return nil, err
 	}
 	if c.CheckSignatureFrom(a.cert) != nil || len(c.IPAddresses) == 0 {
-		return nil, errors.New("the certificate was not signed by the CA on this host")
+		return nil, errors.New("this host's certificate was not signed by the CA that this host keeps")
 	}
 	former, _ := netip.AddrFromSlice(c.IPAddresses[0])
 	next := renewal(c, cmp.Or(addr, former.Unmap()), now)

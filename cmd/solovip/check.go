@@ -134,7 +134,7 @@ func watchdogText(cfg *config.Config) (string, error) {
 	case timeout > most:
 		return text + fmt.Sprintf("T <= R + X + G - P, where G is the time that the guarded services take to stop: "+
 			"%v is MORE than %v\nThe watchdog timeout is too long, and cannot be shortened because it has to be a whole number of "+
-			"seconds: another node could start the guarded services before this machine is reset. "+
+			"seconds. With this timeout, another node could start the guarded services before this machine is reset. "+
 			"Raise the hold time, or the guards' kill_timeout.\n", timeout, most), nil
 	}
 	return text + fmt.Sprintf("The watchdog must reset this machine before another node starts the guarded services, "+

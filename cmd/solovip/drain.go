@@ -68,8 +68,8 @@ func awaitDrained(c *cli.Context, end time.Time) error {
 }
 
 var (
-	errNotDrained = errors.New("the drain was cancelled, or the server was removed from the configuration")
-	errNoCounters = errors.New("the kernel's counters cannot be read")
+	errNotDrained = errors.New("the drain was cancelled, or the real server was removed from the configuration")
+	errNoCounters = errors.New("the kernel's IPVS connection counters cannot be read")
 )
 
 // drainedLoad adds up the connections of a real server in the virtual servers with that name; empty: in all.

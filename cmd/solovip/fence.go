@@ -198,8 +198,9 @@ func fenceClearCommand() *cli.Command {
 
 func fenceSelftestCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "selftest",
-		Flags: []cli.Flag{&cli.IntFlag{Name: "rounds", Value: 3, Usage: "freeze the test daemon `N` times"}},
+		Name: "selftest",
+		Flags: []cli.Flag{&cli.IntFlag{Name: "rounds", Value: 3, Usage: "repeat the test `N` times; " +
+			"each time, a temporary solovip daemon is frozen"}},
 		Action: func(c *cli.Context) error {
 			rounds := max(1, c.Int("rounds"))
 			return selftest.Run(c.Context, selftest.Options{

@@ -262,7 +262,7 @@ func signalNode(dir string, sig syscall.Signal) (worker int, err error) {
 		return 0, err
 	}
 	if err := syscall.Kill(parent, sig); err != nil {
-		return 0, fmt.Errorf("cannot signal the supervisor (process %d): %w", parent, err)
+		return 0, fmt.Errorf("cannot signal solovip's supervisor (process %d): %w", parent, err)
 	}
 	return worker, nil
 }
@@ -271,11 +271,11 @@ func signalNode(dir string, sig syscall.Signal) (worker int, err error) {
 func guardianOf(worker int) (int, error) {
 	process, err := procfs.NewProc(worker)
 	if err != nil {
-		return 0, fmt.Errorf("cannot inspect process %d: %w", worker, err)
+		return 0, fmt.Errorf("cannot inspect the solovip daemon (process %d): %w", worker, err)
 	}
 	args, err := process.CmdLine()
 	if err != nil {
-		return 0, fmt.Errorf("cannot inspect process %d: %w", worker, err)
+		return 0, fmt.Errorf("cannot inspect the solovip daemon (process %d): %w", worker, err)
 	}
 	if !slices.Contains(args, "--"+launch.WorkerFlag) {
 		return 0, fmt.Errorf("cannot signal the node: process %d, which owns the run directory, "+
@@ -283,7 +283,7 @@ func guardianOf(worker int) (int, error) {
 	}
 	stat, err := process.Stat()
 	if err != nil {
-		return 0, fmt.Errorf("cannot inspect process %d: %w", worker, err)
+		return 0, fmt.Errorf("cannot inspect the solovip daemon (process %d): %w", worker, err)
 	}
 	return stat.PPID, nil
 }

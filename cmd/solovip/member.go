@@ -63,8 +63,8 @@ func memberOf(c *cli.Context, first int) (arbiter.Member, error) {
 		return arbiter.Member{}, cli.Exit(err, exitUsage)
 	}
 	if a.Is6() && a.IsLinkLocalUnicast() {
-		return arbiter.Member{}, cli.Exit(fmt.Sprintf("%v is link-local, so it is not unique across links: use a different address of "+
-			"the member", a), exitUsage)
+		return arbiter.Member{}, cli.Exit(fmt.Sprintf("%v is link-local, and cannot identify a member because it is "+
+			"not unique across links: use a different address of the member", a), exitUsage)
 	}
 	return arbiter.Member{Name: c.Args().Get(first), Address: a.Unmap(), Witness: c.Bool("witness")}, nil
 }

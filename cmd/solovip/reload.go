@@ -115,7 +115,7 @@ func previewText(p control.ReloadPreview, whole bool) string {
 	list("warning", warnings...)
 	list("change", p.Changes...)
 	if len(p.Changes) == 0 && p.Error == "" {
-		list("change", "no statement is added, removed or changed")
+		list("change", "no configuration statement is added, removed or changed")
 	}
 	list("effect", p.Effects...)
 	list("peer", p.Peers...)

@@ -63,7 +63,7 @@ func snapshotOfClaim(c *cli.Context) (status.Snapshot, error) {
 		return s, err
 	}
 	if len(cluster.Claims) == 0 {
-		return s, errors.New("no node has reported an instance to this witness: see 'solovip status'")
+		return s, errors.New("no node has reported a vrrp_instance to this witness: see 'solovip status'")
 	}
 	for _, claim := range cluster.Claims {
 		s.Claims = append(s.Claims, status.Claim{Name: claim.Name})

@@ -138,7 +138,7 @@ func (r *Reader) Runnable(n *syntax.Node, c Command, user, effect string) bool {
 	if flaw, ok := errors.AsType[*script.NotRunnableError](err); ok {
 		remedy = flaw.Remedy
 	} else if errors.Is(err, fs.ErrPermission) {
-		remedy = "run chmod +x on it, and check that the user who runs the script can access its parent directories"
+		remedy = "run chmod +x on the script, and check that the user who runs the script can access its parent directories"
 	}
 	missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, exec.ErrNotFound)
 	r.add(missing && n.Keyword() == trackedScript, syntax.Warning, n.Args()[0], remedy, "%s: %v: %s", syntax.Brief(c.Args[0]), err, effect) // the same for each keyword with this program

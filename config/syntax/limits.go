@@ -54,7 +54,7 @@ func (w *work) searchedTooMuch() bool {
 func (l *lexer) excess() string {
 	switch {
 	case l.work.lines > l.opt.MaxLines:
-		return fmt.Sprintf("%d lines after expansion", l.opt.MaxLines)
+		return fmt.Sprintf("%d lines after expansion of ~SEQ, ~LST, $NAME and include", l.opt.MaxLines)
 	case l.work.statements > maxStatements:
 		return fmt.Sprintf("%d statements", maxStatements)
 	case l.work.unknown > maxUnknown:
@@ -62,7 +62,7 @@ func (l *lexer) excess() string {
 	case l.work.words > maxWords:
 		return fmt.Sprintf("%d words", maxWords)
 	case l.work.bytes > maxExpandedBytes:
-		return fmt.Sprintf("%d MiB of text during expansion", maxExpandedBytes>>20)
+		return fmt.Sprintf("%d MiB of text during expansion of ~SEQ, ~LST, $NAME and include", maxExpandedBytes>>20)
 	case l.work.lookups > maxLookups:
 		return fmt.Sprintf("%d look-ups of included files", maxLookups)
 	case l.work.matches > maxMatches:

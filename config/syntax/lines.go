@@ -386,7 +386,7 @@ func (l *lexer) value(src *source, t text, i int, name, args string) ([]text, bo
 		variable := strings.Trim(args, blanks)
 		v, ok := l.opt.Getenv(variable)
 		if !ok || strings.ContainsAny(v, "\n\x00") {
-			remedy := "set it for the daemon, for example with Environment= in its systemd unit"
+			remedy := "set the variable for the daemon, for example with Environment= in its systemd unit"
 			if variable == "CREDENTIALS_DIRECTORY" {
 				remedy = "add a LoadCredential= line to the daemon's systemd unit; if that unit is stopped, " +
 					"set the variable yourself when you run this command"

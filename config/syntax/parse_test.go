@@ -232,7 +232,8 @@ func TestFindings(t *testing.T) {
 		},
 		{"endless sequence",
 			"~SEQ(i,1,2000000000) a",
-			[]string{"1:1 error: the configuration has more than 5000 lines after expansion: the rest is not read"}},
+			[]string{"1:1 error: the configuration has more than 5000 lines after expansion of ~SEQ, ~LST, $NAME and include: " +
+				"the rest is not read"}},
 		{"no-break spaces",
 			"a\u00a0b\n\u00a0c # \u00a0\n", []string{"1:2 error: a no-break space (U+00A0) appears 2 times in this file, " +
 				"first here: keepalived does not treat it as a space, so words run together"}},

@@ -158,7 +158,7 @@ func parseList(args string) (r *repeat, why string) {
 			break
 		}
 		if after[0] != ',' {
-			return nil, "a comma is missing"
+			return nil, "a comma is missing between two arguments"
 		}
 		rest = strings.Trim(after[1:], blanks)
 	}
@@ -185,7 +185,7 @@ func cutGroup(s string) (group []string, rest, why string) {
 	if strings.HasPrefix(s, "{") {
 		end := strings.IndexByte(s, '}')
 		if end < 0 {
-			return nil, "", "a closing brace is missing"
+			return nil, "", "a closing brace is missing after a group of names or values"
 		}
 		body, rest = s[1:end], strings.Trim(s[end+1:], blanks)
 		group = strings.Split(body, ",")

@@ -181,7 +181,7 @@ func (w *writer) onlyOnMaster(s service) bool {
 // whyNoGuard says why a guard would not do what the scripts and checks do; empty: it would.
 func (w *writer) whyNoGuard(s service) string {
 	if !w.onlyOnMaster(s) {
-		return "it is not certain that the notify scripts stop it in the state BACKUP"
+		return "it is not certain that the notify scripts stop this service in the state BACKUP"
 	}
 	if _, unequal := w.healthOf(s); unequal != "" {
 		return "a guard has no equivalent of the check " + unequal
@@ -201,8 +201,8 @@ func (w *writer) toGuard() (all []service) {
 			continue
 		}
 		w.line("")
-		w.line("# %s gets no guard, because %s. Your existing scripts and checks continue to manage it.", s.title(), why)
-		w.line("# If it must run on only one node, write a guard for it: docs/tasks/guards.md says how.")
+		w.line("# %s gets no guard, because %s. Your existing scripts and checks continue to manage the service.", s.title(), why)
+		w.line("# If the service must run on only one node, write a guard for it: docs/tasks/guards.md says how.")
 	}
 	return all
 }
@@ -220,7 +220,7 @@ func (w *writer) guards() {
 		w.line("")
 		name := s.title()
 		if len(s.claims) > 1 {
-			w.line("# %s is started and stopped for %s. A guard can protect only one of them, "+
+			w.line("# %s is started and stopped for %s. A guard can protect only one of those instances, "+
 				"so your scripts continue to manage the service.", name, strings.Join(s.claims, " and "))
 			w.line("# If the service must run on only one node, put those instances into one vrrp_sync_group, " +
 				"and generate this file again.")
@@ -305,8 +305,10 @@ func (w *writer) replaced(name, claim string) {
 		if weight == 0 {
 			w.line("    # With that check, no backup could ever take over.")
 		} else {
-			w.line("    # That changes the priority of each backup by %d. A backup can still take over when the holder fails,", weight)
-			w.line("    # but the priorities that you gave the nodes do not decide which one is preferred.")
+			w.line("    # That failure changes the priority of each backup by %d. "+
+				"A backup can still take over when the holder fails.", weight)
+			w.line("    # However, the preferred node is then chosen by the changed priorities, " +
+				"not by the priorities that you configured.")
 		}
 		w.line("    # The guard replaces the check, and monitors the service only on the node where it runs.")
 		w.line("    replaces %s", quoted(check))

@@ -174,7 +174,8 @@ func (l *loader) finishQuorum(d *serverDraft) {
 	}
 	if d.Quorum > total {
 		if total > 0 || !d.quorum.Pos.IsZero() {
-			l.Warn(l.at(d.quorum, d), "lower the quorum, or raise the weights", "quorum %d is more than the total weight of the real servers: %d is used", d.Quorum, total)
+			l.Warn(l.at(d.quorum, d), "lower the quorum, or raise the weights",
+				"quorum %d is more than the total weight of the real servers: quorum %d is used", d.Quorum, total)
 		} else {
 			l.Warn(d.head[0], "give at least one real server a weight above 0",
 				"all real servers of virtual_server %s have weight 0, so none of them gets new connections", d.Name)
@@ -183,7 +184,7 @@ func (l *loader) finishQuorum(d *serverDraft) {
 	}
 	if most := max(d.Quorum-1, 0); d.Hysteresis > most {
 		l.Warn(d.hysteresis, "make hysteresis smaller than the quorum",
-			"hysteresis %d is not less than the quorum: %d is used", d.Hysteresis, most)
+			"hysteresis %d is not less than the quorum: hysteresis %d is used", d.Hysteresis, most)
 		d.Hysteresis = most
 	}
 }

@@ -120,7 +120,8 @@ func (l *loader) readURL(c *checkerDraft, block *syntax.Node) (URL, bool) {
 			return u, false
 		}
 		if re.Max != 0 && re.Max < re.Min {
-			l.Advise(regex.Args()[0], "make regex_min_offset smaller than regex_max_offset", "regex_min_offset %d is more than regex_max_offset %d: nothing can match", re.Min, re.Max)
+			l.Advise(regex.Args()[0], "make regex_min_offset smaller than regex_max_offset",
+				"regex_min_offset %d is more than regex_max_offset %d: the regex can never match", re.Min, re.Max)
 		}
 		u.Regex = &re
 	} else if re.NoMatch || len(options) > 0 {

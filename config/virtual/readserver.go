@@ -174,7 +174,7 @@ func (l *loader) tunnelOption(f *Forwarding, name, value syntax.Word) bool {
 		}
 		f.Tunnel = Tunnel(i)
 	case name.Text == "port":
-		v, ok := l.Number(syntax.Error, "port", value, 1, 65535, "it cannot be used for the tunnel")
+		v, ok := l.Number(syntax.Error, "port", value, 1, 65535, "the tunnel cannot use this port")
 		f.Port = uint16(v)
 		return ok
 	case slices.Contains(sums, name.Text):

@@ -45,7 +45,7 @@ func checkFiles(cfg *config.Config, usage x509.ExtKeyUsage) []config.Finding {
 	}
 	if a := cfg.API; a != nil {
 		if err := remote.Check(a); err != nil {
-			found = append(found, doubted(a.Pos, err, "until that is fixed, the API is not served over TCP"))
+			found = append(found, doubted(a.Pos, err, "until this error is fixed, the API is not served over TCP"))
 		} else if err := member.Expires(a.CertFile, "", "clients will refuse to connect to the API",
 			time.Now()); err != nil && (cfg.Witness == nil || a.CertFile != cfg.Witness.CertFile) {
 			found = append(found, doubted(a.Pos, err, ""))

@@ -75,7 +75,7 @@ func (v *inventory) link(name string, at config.Pos) *lack {
 		return &lack{}
 	}
 	return v.note(&lack{
-		link: true, at: at, text: "this host has no interface " + name + ": %s until it exists",
+		link: true, at: at, text: "this host has no interface " + name + ": %s until that interface exists",
 		remedy: fmt.Sprintf("use one of %s, or set dynamic_interfaces in global_defs if the interface appears later",
 			strings.Join(v.names, ", ")),
 	})

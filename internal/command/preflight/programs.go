@@ -28,8 +28,8 @@ func CheckPrograms(cfg *config.Config) []config.Finding {
 	if !pauses && !cfg.Process.Permanent && len(running("ntpd")) > 0 {
 		found = append(found, config.Finding{
 			Pos: vips[0].Pos, Severity: config.Warning,
-			Text: "ntpd is running on this host, and does not answer on the VIPs, because solovip renews their " +
-				"address lifetime every second",
+			Text: "ntpd is running on this host, and does not answer on the VIPs, because ntpd listens on a new address only " +
+				"after 2 s without any address change, whereas solovip renews the lifetime of each VIP every second",
 			Remedy: "if clients use the VIP as their time server, " + permanentRemedy(cfg),
 		})
 	}

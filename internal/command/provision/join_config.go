@@ -48,7 +48,7 @@ func (j joiner) draft(ctx context.Context) (next joiner, files drafts, change st
 		j.self = j.cfg.Cluster.Nodes[i]
 	}
 	if own := j.vetoCluster(); own != nil && j.cfg.Permits() {
-		if err := checkKeepsPair(own, j.cfg.Cluster, "correct it, and run this again"); err != nil {
+		if err := checkKeepsPair(own, j.cfg.Cluster, "correct the block, and run this again"); err != nil {
 			return j, nil, "", err
 		}
 	}

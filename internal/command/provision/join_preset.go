@@ -87,7 +87,8 @@ func (j joiner) vipCheck() preset.VIPCheck {
 	if endpoint.Protocol == healthcheck.TCP || !listeners.OnlyOnLoopback(transport, port) {
 		return preset.WithVIPCheck
 	}
-	j.progress("Port %d listens only on loopback, so the check is written without try_vip: no node will test the VIP itself.", port)
+	j.progress("Port %d listens only on loopback, where other nodes cannot reach it, so the check is written without try_vip: "+
+		"no node will test the VIP itself.", port)
 	return preset.WithoutVIPCheck
 }
 

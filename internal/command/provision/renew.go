@@ -264,8 +264,8 @@ func rotateKey(cluster *config.Cluster, now time.Time, begin bool, wait time.Dur
 	}
 	if len(missing) > 0 {
 		message = "the mesh key has not been changed yet. The change continues automatically once the current key has been " +
-			"fetched by " + strings.Join(missing, " and ") + ". To speed it up, run `solovip renew` there, " +
-			"and then on this host" + again
+			"fetched by " + strings.Join(missing, " and ") + ". To speed it up, run `solovip renew` " +
+			"on each node that has not fetched the key, and then on this host" + again
 		if keys.Turning() && age > stepTimeout || wanted && now.Sub(requested.ModTime()) > stepTimeout {
 			return "", errors.New(cluster.Name + ": " + message)
 		}

@@ -34,7 +34,7 @@ func checkRealKeepalived(ctx context.Context) error {
 	}
 	program, err := exec.LookPath("keepalived")
 	if err != nil || !hasUnit {
-		return errors.New("keepalived or its unit is missing here: install its package, and run this again")
+		return errors.New("keepalived or its unit is missing here: install the keepalived package, and run this again")
 	}
 	program, _ = filepath.EvalSymlinks(program) // it has just been found
 	if filepath.Base(program) == "solovip" {

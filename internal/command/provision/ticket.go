@@ -104,7 +104,7 @@ func (t Ticket) redeem(ctx context.Context) (i invitation, err error) {
 		return i, errors.New("the join token is not the latest one: " + anotherTicket)
 	}
 	if err := format.Decode(text, &i); err != nil {
-		return i, fmt.Errorf("cannot read the invitation in the bucket: %w", err)
+		return i, fmt.Errorf("cannot read the cluster's configuration that was stored in the bucket for this join token: %w", err)
 	}
 	return i, nil
 }
@@ -123,11 +123,11 @@ func (t Ticket) fetch(ctx context.Context) ([]byte, error) {
 		err = quoting.Err // without the URL, which is a part of the token
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the store at %s cannot be reached from here: %w", request.URL.Host, err)
+		return nil, fmt.Errorf("the object store at %s cannot be reached from here: %w", request.URL.Host, err)
 	}
 	defer func() { _ = answer.Body.Close() }() // only read
 	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the store rejected the token with status %d (tokens expire after an hour): %s",
+		return nil, fmt.Errorf("the object store rejected the join token with status %d (tokens expire after an hour): %s",
 			answer.StatusCode, anotherTicket)
 	}
 	return io.ReadAll(io.LimitReader(answer.Body, maxInvitation))

@@ -241,7 +241,7 @@ func (c *cluster) snapshot() control.WitnessCluster {
 	snap.Problems, snap.Left = []health.Problem{}, slices.Clone(c.left)
 	if c.voter != nil {
 		if why := c.voter.disk.Load(); why != nil && snap.Trouble == "" {
-			snap.Trouble = "the witness's state cannot be stored, so it does not vote: " + *why
+			snap.Trouble = "the witness does not vote, because its state cannot be stored: " + *why
 		}
 	}
 	if c.voter != nil && c.voter.agreed.Load() {

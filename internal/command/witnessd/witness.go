@@ -217,7 +217,7 @@ func planClusters(next *config.Site, host []netip.Addr, recordsID idSource) site
 func (s *site) apply(next *config.Site) {
 	p := planSite(next)
 	if !sameWitness(s.block, next.Witness) {
-		p.problems = append(p.problems, "the witness block has changed, and a reload cannot apply that: "+
+		p.problems = append(p.problems, "the witness block has changed, and a reload cannot apply changes to that block: "+
 			"run `systemctl restart solovip-witness`")
 	}
 	now := map[string]*cluster{}
