@@ -32,7 +32,7 @@ const (
 
 // ErrUnreachable means that no daemon answers: none is running, this user may not ask it, or it hangs. The error
 // that wraps ErrUnreachable says which, and what to do.
-var ErrUnreachable = errors.New("daemon not reachable")
+var ErrUnreachable = errors.New("the solovip daemon is not reachable")
 
 // unreachable is an ErrUnreachable with its own text.
 type unreachable struct {
@@ -195,12 +195,12 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (io.Re
 	var sent bytes.Buffer
 	if body != nil {
 		if err := json.NewEncoder(&sent).Encode(body); err != nil {
-			return nil, fmt.Errorf("cannot make the request: %w", err)
+			return nil, fmt.Errorf("internal error: cannot build the request to the solovip daemon: %w", err)
 		}
 	}
 	req, err := http.NewRequestWithContext(ctx, method, "http://solovip"+path, &sent)
 	if err != nil {
-		return nil, fmt.Errorf("cannot make the request: %w", err)
+		return nil, fmt.Errorf("internal error: cannot build the request to the solovip daemon: %w", err)
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {

@@ -28,7 +28,7 @@ func LockNetwork() (io.Closer, error) {
 		case err == nil:
 			return l, nil
 		case !errors.Is(err, unix.EADDRINUSE):
-			return nil, fmt.Errorf("cannot lock the network namespace: %w", err)
+			return nil, fmt.Errorf("cannot take the lock that keeps a second solovip out of this network namespace: %w", err)
 		}
 		who, err := networkOwner()
 		if err == nil && int(who.Uid) != os.Geteuid() {
@@ -38,7 +38,8 @@ func LockNetwork() (io.Closer, error) {
 			continue
 		}
 		if err != nil {
-			return nil, fmt.Errorf("cannot lock the network namespace: cannot find the process that has the lock: %w", err)
+			return nil, fmt.Errorf("another process has the lock that keeps a second solovip out of this network namespace, "+
+				"and that process cannot be identified: %w", err)
 		}
 		return nil, fmt.Errorf("another solovip (process %d) with a different run directory already holds addresses in this "+
 			"network namespace: stop it first, and configure all instances in one daemon", who.Pid)

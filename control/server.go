@@ -187,7 +187,7 @@ func refuse(w http.ResponseWriter, status int, text string) {
 func reply(w http.ResponseWriter, status int, v any) {
 	var body bytes.Buffer
 	if err := json.NewEncoder(&body).Encode(v); err != nil {
-		panic("control: encode answer: " + err.Error()) // our own types always encode
+		panic("internal error: cannot encode the daemon's answer as JSON: " + err.Error()) // our own types always encode
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
@@ -199,7 +199,7 @@ func reply(w http.ResponseWriter, status int, v any) {
 func write(w http.ResponseWriter, b []byte) error {
 	rc := http.NewResponseController(w)
 	if err := rc.SetWriteDeadline(time.Now().Add(writeWithin)); err != nil {
-		return fmt.Errorf("cannot set the write deadline: %w", err)
+		return fmt.Errorf("cannot set a timeout for sending the daemon's answer to a client: %w", err)
 	}
 	if _, err := w.Write(b); err != nil {
 		return err

@@ -109,7 +109,7 @@ func ageless(all []status.BFD) []status.BFD {
 func encode(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic("control: encode snapshot: " + err.Error()) // our own types always encode
+		panic("internal error: cannot encode the status as JSON: " + err.Error()) // our own types always encode
 	}
 	return b
 }

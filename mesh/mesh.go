@@ -183,7 +183,7 @@ func (c *Config) complete() error {
 	}
 	c.Bind = netip.AddrPortFrom(c.Bind.Addr().Unmap(), c.Bind.Port())
 	if err := checkAddr(c.Bind.Addr()); err != nil {
-		return fmt.Errorf("cannot use this member's own address: %w", err)
+		return fmt.Errorf("cannot use this member's own address for the mesh: %w", err)
 	}
 	if c.Bind.Port() == 0 {
 		return errors.New("the port to listen on (mesh_port) is not set")
@@ -208,7 +208,7 @@ func (c *Config) complete() error {
 		return fmt.Errorf("the interval between mesh reports is %v, but must be between %v and %v", c.Interval, minInterval, maxInterval)
 	}
 	if c.Port != nil && c.Port.bind != c.Bind {
-		return fmt.Errorf("this member's mesh address is %v, but the shared mesh port listens on %v", c.Bind, c.Port.bind)
+		return fmt.Errorf("internal error: the mesh is set up for the address %v, but its socket listens on %v", c.Bind, c.Port.bind)
 	}
 	if c.Deliver == nil || c.Logger == nil {
 		return errors.New("internal error: Config.Deliver and Config.Logger must be set")
@@ -237,7 +237,7 @@ func (m *Mesh) Publish(r arbiter.Report) error {
 		}
 	}
 	if err := checkReport(next.Report); err != nil {
-		return fmt.Errorf("cannot publish this member's status report: %w", err)
+		return fmt.Errorf("cannot send this member's status report to the other members: %w", err)
 	}
 	isNewList := false
 	if same {
@@ -246,7 +246,7 @@ func (m *Mesh) Publish(r arbiter.Report) error {
 		const overhead = 1 << 14 // more than everything but the claims can need
 		n := len(appendJSON(kindReports, next))
 		if n > maxMessage-overhead {
-			return fmt.Errorf("cannot publish this member's status report: it is %d bytes long, and the limit is %d",
+			return fmt.Errorf("cannot send this member's status report to the other members: it is %d bytes long, and the limit is %d",
 				n, maxMessage-overhead)
 		}
 		isNewList = n > maxPacket && len(next.Claims) > 0
@@ -265,7 +265,7 @@ func (m *Mesh) Publish(r arbiter.Report) error {
 // Use replaces the keys, while the mesh runs, too. It returns an error if they are of another cluster.
 func (m *Mesh) Use(keys Keys) error {
 	if keys.Seal == nil {
-		return errors.New("cannot change the mesh key: no new key was given")
+		return errors.New("internal error: cannot change the mesh key: no new key was given")
 	}
 	return m.seal.use(keys)
 }

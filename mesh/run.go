@@ -40,7 +40,7 @@ const (
 // if it is not allowed to bind. After it has returned, none of its goroutines runs and no event is delivered.
 func (m *Mesh) Run(ctx context.Context) error {
 	if !m.running.CompareAndSwap(false, true) {
-		return errors.New("mesh: Run called twice")
+		return errors.New("internal error: the mesh was started twice")
 	}
 	// Sending and delivering go on after ctx has ended, to announce that this member leaves.
 	late, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -72,7 +72,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	all.Go(func() { m.readLoop(late) }) // memberlist expects its packets to be read from the start
 	list, err := memberlist.Create(m.tuned())
 	if err != nil {
-		return errors.Join(fmt.Errorf("mesh: cannot start memberlist: %w", err), m.members.Shutdown())
+		return errors.Join(fmt.Errorf("cannot start the mesh's gossip library (memberlist): %w", err), m.members.Shutdown())
 	}
 	m.carrier.Store(list)
 	m.start(list)

@@ -20,7 +20,7 @@ func (m *Mesh) SendReliable(to string, message []byte) error {
 	list := m.carrier.Load()
 	p := m.peer(to)
 	if list == nil || p == nil {
-		return fmt.Errorf("mesh: cannot send to %q: it is not a member, or the mesh is not up", to)
+		return fmt.Errorf("cannot send a mesh message to %q: that host is not a member, or the mesh is not up", to)
 	}
 	return list.SendReliable(&memberlist.Node{Name: p.Name, Addr: p.Addr.AsSlice(), Port: p.to.Port()}, message)
 }

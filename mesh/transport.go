@@ -128,7 +128,7 @@ func (t *transport) stream(conn net.Conn, p *peer, unread []byte) *stream {
 	}
 }
 
-var errUnproven = errors.New("the mesh message failed the replay check")
+var errUnproven = errors.New("the mesh message was rejected, because it may be a replay of recorded traffic")
 
 // Read reads from the present envelope, or from the next one if nothing is left.
 func (s *stream) Read(b []byte) (int, error) {

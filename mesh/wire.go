@@ -239,7 +239,8 @@ func checkProposal(p *arbiter.Proposal) error {
 	case p == nil:
 		return nil
 	case p.Number > maxNumber:
-		return fmt.Errorf("a proposed change of the members has the number %d, but the limit is %d", p.Number, uint64(maxNumber))
+		return fmt.Errorf("a request to change the cluster's members is invalid: its sequence number is %d, but the limit is %d",
+			p.Number, uint64(maxNumber))
 	}
 	return errors.Join(checkText("proposing member", cmp.Or(p.By, "nobody"), maxName), checkMembers(p.Members))
 }
@@ -281,11 +282,11 @@ func checkReport(r arbiter.Report) error {
 		return err
 	}
 	if r.Incarnation > maxNumber || r.Epoch > maxNumber {
-		return fmt.Errorf("the status report of %s has the start counter %d and the member list version %d, "+
+		return fmt.Errorf("the status report of %s is invalid: it has the start counter %d and the member list version %d, "+
 			"but the limit for each is %d", r.Node, r.Incarnation, r.Epoch, uint64(maxNumber))
 	}
 	if v := r.Parting.Vote; errors.Join(checkSpan("", v.For), checkSpan("", v.Bind)) != nil {
-		return fmt.Errorf("the shutdown vote in the status report of %s is valid for %v and binding for %v, "+
+		return fmt.Errorf("the status report of %s is invalid: the vote that it gives at shutdown has the durations %v and %v, "+
 			"but both must be between 0 and %v", r.Node, v.For, v.Bind, maxSpan)
 	}
 	if len(r.Blocked) > maxWhy {

@@ -209,7 +209,7 @@ var (
 		Next: "solovip member list; if that list is correct, remove the bucket block and restart solovip",
 	}
 	errUnpaired = bucket.Trouble{
-		Why:  "the two nodes have not yet seen the same object in the bucket",
+		Why:  "the two nodes have not yet confirmed that they both use the same object in the bucket",
 		Next: "solovip status --watch; if the problem persists, start both nodes with the same bucket block",
 	}
 	errChanging = bucket.Trouble{
@@ -217,7 +217,7 @@ var (
 		Next: "solovip member list",
 	}
 	errSuperseded = bucket.Trouble{
-		Why:  "the object in the bucket shows that the cluster's members have changed",
+		Why:  "the data in the bucket shows that the cluster's members have changed, and this node has missed the change",
 		Next: "solovip member list, on the other node",
 	}
 	errShared = bucket.Trouble{

@@ -58,9 +58,9 @@ func (r *Roll) exclusionReason() arbiter.Reason {
 // missedResetText explains two different agreed lists with the same epoch, which only `solovip member reset` can cause.
 func (r *Roll) missedResetText() string {
 	mine, _ := r.Members()
-	return fmt.Sprintf("%s has a different list of members than this node (%v), with the same version number, so one of the two "+
-		"has missed a `solovip member reset`. On the node that missed the reset, stop solovip, move node.json out of the state "+
-		"directory, and start solovip again",
+	return fmt.Sprintf("%s has a different list of members than this node (%v), with the same version number. This happens only "+
+		"when one of the two nodes has missed a `solovip member reset`. On the node that missed the reset, stop solovip, move "+
+		"node.json out of the state directory, and start solovip again",
 		r.agreement.Conflicting(), mine)
 }
 
@@ -87,8 +87,8 @@ func (r *Roll) refusalText(now time.Time, refusal membership.Refusal, q arbiter.
 		left := r.agreement.ExpiryOfPrevious().Sub(now)
 		return fmt.Sprintf("the list of members has just changed: try again in %v", quote.Duration(left))
 	case membership.Frozen:
-		return "one node may still hold a VIP without asking the other node, " +
-			"using the bucket's vote or a vote that was left at a clean shutdown"
+		return "the members cannot be changed yet, because a node may still hold a VIP " +
+			"with the bucket's vote, or with a vote that the other node gave when it shut down"
 	case membership.Outbid:
 		return "another change of the members is in progress"
 	case membership.InvalidList:

@@ -29,7 +29,7 @@ func (k *Keeper) Vote(now time.Time, r arbiter.Request) {
 	case arbiter.RequestPromise:
 		c := k.claims[r.Claim]
 		if c == nil && len(k.claims) >= tokens.MaxNames {
-			a.Why = "the voter has too many resource groups, and cannot store a fencing token for another one"
+			a.Why = "this member already votes on too many resource groups, and cannot vote on an additional group"
 			break
 		}
 		if c == nil {
@@ -135,7 +135,7 @@ func (c *Claim) promise(now time.Time, r arbiter.Request, priority uint8) (why s
 	case r.From == c.release.from && r.ID < c.release.id && now.Sub(c.release.at) < overtakesFor:
 		return "the requesting node has released the VIP since it sent this request" // the promise would bind this member for nothing
 	case r.Token != r.Token.Bounded(c.Highest()):
-		return "the fencing token is implausibly high"
+		return "the fencing token in the vote request is implausibly high"
 	case k.Voting() && c.tokens.Superseded(r.Token): // the asker's host may have been paused
 		return fmt.Sprintf("the request is outdated: the VIP has since been held with a higher fencing token (%d)", c.tokens.Held())
 	case c.votes.ballot.Running() && !ComesFirst(r, priority, k.set.Name) && k.promises.To(now, c.name).Node != r.From:

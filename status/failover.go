@@ -68,8 +68,8 @@ func StopOf(member string, others []Heard, j Judgement) *Stop {
 		case slices.Contains(r.Needs, member):
 			return &Stop{Why: r.Node + " would lose its permission, and release its VIPs"}
 		case r.Rehearsal.At == 0 && r.Mode.Permits() && j.Verdict != health.OK:
-			return &Stop{Why: "the status is not OK, and the solovip version on " + r.Node + " does not report which members that " +
-				"node needs to keep its VIPs"}
+			return &Stop{Why: r.Node + " might lose its VIPs: the status is not OK, and the solovip version on that node " +
+				"does not report which members it depends on"}
 		}
 	}
 	if i := slices.IndexFunc(j.Problems, func(p health.Problem) bool { return p.Kind == health.NoHolder }); i >= 0 {

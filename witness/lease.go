@@ -151,7 +151,7 @@ type Operation struct {
 // configuration has to be checked before.
 func NewLease(cfg Config) *Lease {
 	if err := cfg.Timing.Check(); err != nil {
-		panic("witness: " + err.Error())
+		panic("internal error: the lease was given an unsafe timing: " + err.Error())
 	}
 	l := &Lease{
 		cfg: cfg, trusted: cfg.Trusted, pace: pace{set: cfg.Timing, late: cfg.Timing.Late},
@@ -217,12 +217,12 @@ func (l *Lease) Retime(now time.Time, t Timing) {
 	}
 }
 
-var errRetimed = errors.New("a reload switched to a faster timing while a request to the witness was in progress")
+var errRetimed = errors.New("this node stopped waiting for the witness's answer, because a reload has shortened the timing settings")
 
 // retime changes the present timing.
 func (l *Lease) retime(now time.Time, t Timing) {
 	if err := t.Check(); err != nil {
-		panic("witness: " + err.Error())
+		panic("internal error: the lease was given an unsafe timing: " + err.Error())
 	}
 	// What is held now was renewed with the old timing. Until it is renewed with the new one, a lost request
 	// must not cost more than before.

@@ -217,9 +217,9 @@ func (l *Lease) Outlasts(d time.Duration) { l.pace.stored = d }
 // capped says that a permission is shorter than the Hold, and what to do; empty: it is not.
 func (l *Lease) capped() string {
 	if most := max(l.pace.set.Hold, l.pace.slow.known); l.cfg.Timing.Hold > most {
-		return fmt.Sprintf("; this node has slowed its timing down, but until all other nodes have stored the slower timing, "+
-			"each renewal of the lease lasts only %v. A node that is off cannot store that timing, so in that case configure a "+
-			"slower `timing` yourself", quote.Duration(most))
+		return fmt.Sprintf("; this node tries to make up for that with a longer lease, but until all other nodes have stored the "+
+			"longer timing, each renewal of the lease lasts only %v. A node that is off cannot store that timing, so in that case "+
+			"configure a slower `timing` yourself", quote.Duration(most))
 	}
 	return ""
 }

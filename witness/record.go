@@ -213,7 +213,7 @@ func Encode(record any) []byte {
 	b, err := json.Marshal(record)
 	if err != nil {
 		// These types hold nothing that JSON cannot express.
-		panic("witness: encode record: " + err.Error())
+		panic("internal error: cannot encode a record for the witness: " + err.Error())
 	}
 	return b
 }

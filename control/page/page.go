@@ -116,7 +116,7 @@ type content struct {
 func (p *pages) render(v view) content {
 	var main bytes.Buffer
 	if err := p.look.ExecuteTemplate(&main, "main", v); err != nil {
-		panic("page: " + err.Error()) // the template takes every view
+		panic("internal error: cannot render the status page: " + err.Error()) // the template takes every view
 	}
 	return content{Title: v.title(), Main: main.String(), known: v.Known}
 }
@@ -133,7 +133,7 @@ func (p *pages) whole(w http.ResponseWriter, r *http.Request) {
 		"Title": c.Title, "Main": template.HTML(c.Main), "CSS": template.CSS(pageCSS), "JS": template.JS(pageJS), //nolint:gosec // made by this template, and our own
 	})
 	if err != nil {
-		panic("page: " + err.Error()) // as above
+		panic("internal error: cannot render the status page: " + err.Error()) // as above
 	}
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
@@ -174,7 +174,7 @@ func (p *pages) events(w http.ResponseWriter, r *http.Request) {
 		if c != told {
 			data, err := json.Marshal(c)
 			if err != nil {
-				panic("page: encode content: " + err.Error()) // two strings always encode
+				panic("internal error: cannot encode the status page as JSON: " + err.Error()) // two strings always encode
 			}
 			if err := rc.SetWriteDeadline(time.Now().Add(writeWithin)); err != nil {
 				return

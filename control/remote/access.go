@@ -117,7 +117,7 @@ func tokens(path string) ([]string, error) {
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("api: cannot read the file with tokens: %w", err)
+		return nil, fmt.Errorf("api: cannot read the file that contains the API tokens: %w", err)
 	}
 	var all []string
 	for i, line := range strings.Split(string(text), "\n") {

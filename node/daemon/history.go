@@ -47,7 +47,7 @@ func (d *daemon) recordCrash() {
 	select {
 	case <-own.Orphaned():
 		history := d.records.Shared
-		history.Note(timeline.New(status.Stopping, history.Self(), "its supervisor process has died, or was killed"))
+		history.Note(timeline.New(status.Stopping, history.Self(), "solovip's supervisor process has died, or was killed"))
 	case <-d.bg.Ctx.Done():
 	}
 }

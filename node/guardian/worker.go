@@ -87,7 +87,7 @@ func (w *worker) start(program string, pause time.Duration, output io.Writer, in
 	}
 	if err != nil {
 		_ = ours.Close()
-		return fmt.Errorf("cannot start worker %s: %w", w.Name, err)
+		return fmt.Errorf("cannot start solovip's worker process %s: %w", w.Name, err)
 	}
 	w.cmd = cmd
 	w.here, w.up, w.ready, w.stopped, w.killed, w.final, w.again, w.missed, w.lived = false, false, false, false, false, false, false, 0, 0

@@ -132,7 +132,7 @@ func keepalivedFlags() []cli.Flag {
 	for _, f := range []struct{ name, letter, instead string }{
 		{"check", "C", "to run only the virtual servers, remove the vrrp_instance blocks from the configuration"},
 		{"no_bfd", "B", "to run without BFD, remove the bfd_instance blocks from the configuration"},
-		{"dont-release-vrrp", "V", "two nodes would end up with the same VIPs; to restart solovip without releasing the VIPs, " +
+		{"dont-release-vrrp", "V", "it could leave the same VIPs on two nodes; to restart solovip without releasing the VIPs, " +
 			"run 'solovip node --take-over'"},
 		{"all-config", "e", "to make a missing include file an error, " +
 			"use the keyword includem instead of include in the configuration"},

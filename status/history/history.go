@@ -70,7 +70,8 @@ func (s *Store) Write() error {
 		}
 		line, err := format.Encode(e, format.Current, nil)
 		if err != nil {
-			panic("history: encode an event: " + err.Error()) // strings, numbers and times can always be encoded
+			// Strings, numbers and times can always be encoded.
+			panic("internal error: cannot encode an event for the history of the cluster: " + err.Error())
 		}
 		text.Write(append(line, '\n'))
 	}
@@ -150,7 +151,8 @@ func read(stateDir string, newest int) (events []status.Event, damaged []string,
 			case format.Refused(err):
 				damaged = append(damaged, fmt.Sprintf("%s:%d: %v", f.Name, number, err))
 			case err != nil || e.What == "" || e.Time.IsZero():
-				damaged = append(damaged, fmt.Sprintf("%s:%d: the line is damaged and was skipped", f.Name, number))
+				damaged = append(damaged, fmt.Sprintf("%s:%d: this line of the cluster's event history is damaged and was skipped",
+					f.Name, number))
 			default:
 				events = append(events, e)
 			}

@@ -136,7 +136,7 @@ func (l *line) hangUp() {
 // The caller has to close the Client.
 func New(cfg Config) (*Client, error) {
 	if cfg.Cluster == "" || cfg.Timeout <= 0 || cfg.Logger == nil {
-		return nil, errors.New("witness client: the cluster name, a timeout and a logger are required")
+		return nil, errors.New("internal error: the witness client needs the cluster name, a timeout and a logger")
 	}
 	if len(cfg.Endpoints) == 0 {
 		return nil, errors.New("witness: no endpoints are configured")

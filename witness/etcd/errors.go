@@ -22,7 +22,7 @@ import (
 
 // ErrRefused means that a transaction has not taken effect and will not: it was not sent, or etcd rejected it
 // before carrying it out.
-var ErrRefused = errors.New("the request was not carried out")
+var ErrRefused = errors.New("the request to the witness was not carried out")
 
 // refusedError is an [ErrRefused] in other words. Whether a transaction was carried out matters to the lease, not to an operator.
 type refusedError string

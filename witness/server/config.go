@@ -53,7 +53,7 @@ func join(addrs []netip.Addr) string {
 // parseListen checks the URLs to listen on, and the certificates.
 func parseListen(cfg Config) ([]url.URL, error) {
 	if len(cfg.ListenClient) == 0 {
-		return nil, errors.New("witness server: no URL to listen on")
+		return nil, errors.New("the witness cannot start, because it has no URL to listen on")
 	}
 	var urls []url.URL
 	for _, l := range cfg.ListenClient {

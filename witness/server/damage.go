@@ -55,7 +55,7 @@ func checkDatabase(dataDir string) (err error) {
 }
 
 // errDamaged marks data that etcd cannot use or could not write.
-var errDamaged = errors.New("etcd cannot use the data")
+var errDamaged = errors.New("the witness's built-in etcd cannot use its database")
 
 // damaged returns an error that says what an operator can do. Data is not damaged if the process has only run
 // out of file descriptors.

@@ -122,7 +122,8 @@ func (d *dataDir) settle(ctx context.Context, path string, here []string) (from 
 			err = os.Rename(filepath.Join(path, etcdDir), aside)
 		}
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return "", fmt.Errorf("cannot set aside the data that was copied from the witness at %s: %w", from, err)
+			return "", fmt.Errorf("this witness's data is a copy from the witness at %s, and cannot be moved out of the way: %w",
+				from, err)
 		}
 	}
 	err = d.mark.Truncate(0)

@@ -68,7 +68,7 @@ type Server struct {
 // New checks the configuration and its files. It starts nothing.
 func New(cfg Config) (*Server, error) {
 	if cfg.DataDir == "" || cfg.Logger == nil {
-		return nil, errors.New("witness server: a data directory and a logger are required")
+		return nil, errors.New("internal error: the witness server needs a data directory and a logger")
 	}
 	dir, err := filepath.Abs(cfg.DataDir)
 	if err != nil {

@@ -21,7 +21,7 @@ var (
 	NotTheHolder = with2[string, string]("not-the-holder",
 		"this node does not hold %s (it is held by %s): run this command on the holder")
 	HoldsAlready         = with2[string, string]("holds-already", "%s already holds %s: nothing has changed")
-	OrderTooLate         = plain("order-too-late", "the request arrived too late; nothing was done")
+	OrderTooLate         = plain("order-too-late", "the handover request reached the daemon too late; nothing was done")
 	HandoverLeaseInDoubt = with1[string]("handover-lease-in-doubt",
 		"the witness does not answer, and may still have this node's lease for %s, so no other node could take over; "+
 			"try again once the witness answers")

@@ -30,7 +30,7 @@ var (
 	MoveNeedsRelease = plain("move-needs-release",
 		"a reload has changed the sync group of an instance, and the instance has to release its VIPs for that change")
 	SecondReload         = plain("second-reload", "a second reload has changed the sync groups while the instance was moving")
-	NoLongerHeld         = with1[string]("no-longer-held", "%s is not held any more")
+	NoLongerHeld         = with1[string]("no-longer-held", "this node no longer holds resource group %s")
 	NewGroupLate         = plain("new-group-late", "this node did not become the holder of the new resource group in time")
 	MovedToGroup         = with2[string, string]("moved-to-group", "moved from resource group %s to %s")
 	ByReload             = plain("by-reload", "a reload")

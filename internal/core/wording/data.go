@@ -69,5 +69,5 @@ var (
 	ExcludeOnHolder        = with2[string, string]("exclude-on-holder",
 		"%s is not running on this node: run this command on the holder of %s")
 	ExcludingOthers = plain("excluding-others", "marking the data of the other nodes as stale, so that they do not take over")
-	GoesOnAlone     = with1[string]("goes-on-alone", "%s continues without the other nodes")
+	GoesOnAlone     = with1[string]("goes-on-alone", "guard %s keeps running its service here without the other nodes")
 )

@@ -22,7 +22,7 @@ var (
 	NoHolderSinceStartOn = with1[string]("no-holder-since-start-on", "no holder has been seen since solovip started on %s")
 	HolderWasUnheard     = with1[string]("holder-was-unheard", "this node could not reach %s")
 	NoHolderSinceStart   = plain("no-holder-since-start", "no holder has been seen since solovip started")
-	UsesAddress          = with1[string]("uses-address", "both are using %s")
+	UsesAddress          = with1[string]("uses-address", "both hosts are using %s")
 	MembersOfEpoch       = with2[string, uint64]("members-of-epoch", "%s (epoch %d)")
 	AfterRestart         = with1[string]("after-restart", "after a restart, %s")
 	Restarted            = plain("restarted", "the services were restarted")

@@ -15,7 +15,8 @@ import (
 //
 //nolint:gochecknoglobals // a table
 var (
-	HeldSinceFencing      = plain("held-since-fencing", "the previous run of the daemon took the VIP again after this fencing")
+	HeldSinceFencing = plain("held-since-fencing",
+		"this fencing no longer applies, because the previous run of the daemon took the VIP again after being fenced")
 	StepCleanedAtStart    = plain("step-cleaned-at-start", "cleaned up at the next start of the daemon")
 	StillFenced           = plain("still-fenced", "still fenced since a previous run")
 	Crashed               = plain("crashed", "a previous run of the daemon exited without releasing the VIP")

@@ -67,7 +67,8 @@ var (
 //
 //nolint:gochecknoglobals // a table
 var (
-	TokenUsed         = with1[arbiter.Token]("token-used", "fencing token %d has already been used")
+	TokenUsed = with1[arbiter.Token]("token-used",
+		"this node cannot take the VIP with fencing token %d, because that token has already been used")
 	TakeFailsOnDisk   = plain("take-fails-on-disk", "cannot take the VIP: the fencing token cannot be stored")
 	TakeCancelled     = plain("take-cancelled", "the takeover was cancelled before this node added the VIP")
 	NowHolding        = plain("now-holding", "holding the VIP")
@@ -81,7 +82,8 @@ var (
 var (
 	WouldDependOnHolder = with2[string, string]("would-depend-on-holder",
 		"after a move, %s would lose the VIP if %s failed, whereas %[2]s can keep the VIP on its own")
-	ReleasedInVain    = plain("released-in-vain", "the last holder has released the VIP, but this node got no permission")
+	ReleasedInVain = plain("released-in-vain",
+		"the previous holder released the VIP for this node, but this node did not get permission to take it")
 	TokenNotStored    = plain("token-not-stored", "the fencing token cannot be stored")
 	PeerServesBetter  = with2[readiness.Finding, string]("peer-serves-better", "%v, and %s would serve better")
 	PriorityNotHigher = with2[uint8, uint8]("priority-not-higher",
@@ -89,7 +91,8 @@ var (
 	NotANode         = with1[string]("not-a-node", "%s cannot hold the VIP")
 	WitnessCatchesUp = plain("witness-catches-up", "the witness has just come back, and is still learning who holds which VIP")
 	LeaseInDoubt     = plain("lease-in-doubt",
-		"this node does not know whether its own lease request has succeeded, so it could not vote for another node")
+		"this node does not know yet whether the witness has granted its last lease request, "+
+			"and cannot vote for another node until it knows")
 	FormerMayStillStop  = plain("former-may-still-stop", "the guarded services of the previous holder may still be stopping")
 	AnotherAsksFirst    = with1[string]("another-asks-first", "%s is asking for the VIP too, and has precedence")
 	HandedToHigher      = with3[string, uint8, uint8]("handed-to-higher", "handed over to %s, whose priority %d is higher than %d")

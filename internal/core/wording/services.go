@@ -55,7 +55,8 @@ var (
 	StartingWithoutProof = plain("starting-without-proof",
 		"starting the guarded services without proof that they have stopped on the previous holder")
 	StartingConfirmed = with2[string, Phrase]("starting-confirmed", "starting the guarded services of %s: %s")
-	NoBan             = plain("no-ban", "this record does not keep any node from taking the VIP")
+	NoBan             = plain("no-ban",
+		"this entry of the fencing history is only for information, and does not keep any node from taking the VIP")
 )
 
 // The messages about health checks.
@@ -68,7 +69,7 @@ var (
 	HealthOf         = with2[string, string]("health-of", "guard %s, %s")
 	FirstRunUnderWay = plain("first-run-under-way", "the first check is still running")
 	HolderLostOnLink = with1[string]("holder-lost-on-link",
-		"the holder cannot reach %s on the VIP's network either, so the failed request is ignored")
+		"the failed request to the VIP is ignored, because the backup has no contact with the holder %s on the VIP's network either")
 	OwnRequestMisleads = plain("own-request-misleads",
 		"the holder's own request to the VIP is ignored, because it fails even when a backup's request succeeds")
 	NoResultOf      = with1[string]("no-result-of", "%s has no result yet")
