@@ -80,7 +80,7 @@ type Session struct {
 // New returns a session that starts to look for its neighbour now.
 func New(cfg Config, now time.Time) (*Session, error) {
 	if cfg.Discriminator == 0 || cfg.Multiplier == 0 || cfg.MinTx <= 0 || cfg.MinRx <= 0 {
-		return nil, errors.New("a BFD session needs a discriminator, a multiplier and intervals above 0")
+		return nil, errors.New("the discriminator, the multiplier and the intervals of a BFD session must all be above 0")
 	}
 	cfg.IdleTx = max(cfg.IdleTx, slowest)
 	return &Session{cfg: cfg, state: Down, began: now, random: cfg.Discriminator}, nil

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrDamaged means that a line is damaged, by a power failure or a bad disk for example.
-var ErrDamaged = errors.New("the line is damaged")
+var ErrDamaged = errors.New("this line of the fencing history is damaged")
 
 // MaxLine is the maximum length of a line of the ledger, in bytes, including the newline.
 const MaxLine = 256 << 10
@@ -36,14 +36,15 @@ func (r *Record) LineAfter(former []byte) []byte {
 	c.trim()
 	text, err := json.Marshal(c)
 	if err != nil {
-		panic("fencing: encode a record: " + err.Error()) // strings, numbers and times can always be encoded
+		// Strings, numbers and times can always be encoded.
+		panic("internal error: cannot encode a record of the fencing history: " + err.Error())
 	}
 	if was, err := unseal(former); err == nil && len(was)+len(text)+sumLen < MaxLine {
 		text = format.Keep[Record](was, text)
 	}
 	text = append(seal(format.Number(text, format.Current)), '\n')
 	if len(text) > MaxLine {
-		panic(fmt.Sprintf("fencing: internal error: a line of the fencing history is too long (%d bytes)", len(text)))
+		panic(fmt.Sprintf("internal error: a line of the fencing history is too long (%d bytes)", len(text)))
 	}
 	return text
 }

@@ -44,8 +44,8 @@ func listCommand() *cli.Command {
 		Usage: "list the scenarios",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print the full definition of each scenario, as JSON"},
-			&cli.BoolFlag{Name: "everyday", Usage: "list the scenarios with everyday faults, " +
-				"such as reboots and dead ports, instead"},
+			&cli.BoolFlag{Name: "everyday", Usage: "instead of the usual scenarios, list those with everyday faults, " +
+				"such as reboots and dead ports"},
 			&cli.StringFlag{Name: "text", Usage: "print the scenario `NAME` in the format of a scenario file"},
 		},
 		Action: func(c *cli.Context) error {

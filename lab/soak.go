@@ -108,7 +108,7 @@ func random(seed uint64) scenario.Scenario {
 		"configure%s\nsteps%s\nexpect lease quorum bucket%s\n",
 		name, rounds, indent("fencing clear_after 1"), indent(steps), indent(expect)))
 	if err != nil {
-		panic("lab: " + err.Error()) // all its lines are part of the program
+		panic("internal error: a randomly generated scenario is invalid: " + err.Error()) // all its lines are part of the program
 	}
 	return s
 }

@@ -65,7 +65,7 @@ func effect(o Override) string {
 	case Disable:
 		return "removed from the IPVS table"
 	}
-	panic("lvs: unknown override")
+	panic("internal error: unknown kind of override for a real server")
 }
 
 func (b *Balancer) setOverride(now time.Time, r *real, o Override) {

@@ -51,13 +51,13 @@ const (
 // The reasons why Parse rejects a packet. They are wrapped with details.
 var (
 	ErrShort    = errors.New("vrrp: the packet is shorter than a VRRP header")
-	ErrVersion  = errors.New("vrrp: unknown version")
-	ErrType     = errors.New("vrrp: not an advertisement")
-	ErrCount    = errors.New("vrrp: bad number of addresses")
+	ErrVersion  = errors.New("vrrp: the advert has an unknown VRRP version")
+	ErrType     = errors.New("vrrp: the packet is not an advertisement")
+	ErrCount    = errors.New("vrrp: the advert has an invalid number of addresses")
 	ErrLength   = errors.New("vrrp: the packet's length does not match its number of addresses")
-	ErrChecksum = errors.New("vrrp: wrong checksum")
-	ErrAuth     = errors.New("vrrp: unknown authentication type")
-	ErrInterval = errors.New("vrrp: bad advertisement interval")
+	ErrChecksum = errors.New("vrrp: the advert has a wrong checksum")
+	ErrAuth     = errors.New("vrrp: the advert has an unknown authentication type")
+	ErrInterval = errors.New("vrrp: the advert has an invalid advertisement interval")
 	ErrAddress  = errors.New("vrrp: an address is invalid, or its IP version differs from the advert's")
 )
 

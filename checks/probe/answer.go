@@ -66,7 +66,7 @@ func (r *answerReader) read(n parts) (Page, error) {
 		if err = r.content(frame); errors.Is(err, io.EOF) {
 			page.cut = true
 		} else if err != nil {
-			return Page{}, fmt.Errorf("cannot read the body: %w", bare(err))
+			return Page{}, fmt.Errorf("cannot read the body of the HTTP response: %w", bare(err))
 		}
 		r.body.finish(&page)
 		page.ChunkedDigest = digest(r.wire)

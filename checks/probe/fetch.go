@@ -176,7 +176,7 @@ func exchange2(ctx context.Context, conn *tls.Conn, target netip.AddrPort, u vir
 	defer func() { _ = response.Body.Close() }()
 	content := newBody(n)
 	if _, err := io.Copy(&content, response.Body); err != nil {
-		return Page{}, fmt.Errorf("cannot read the body: %w", bare(err))
+		return Page{}, fmt.Errorf("cannot read the body of the HTTP response: %w", bare(err))
 	}
 	page := Page{Protocol: response.Proto, Status: response.StatusCode, Header: response.Header}
 	page.StatusText = strconv.Itoa(page.Status) + " " + http.StatusText(page.Status)

@@ -63,7 +63,7 @@ func New(c virtual.Checker) (Prober, error) {
 	case virtual.PingCheck:
 		return pingProber{c}, nil
 	default:
-		return nil, fmt.Errorf("%s is not a check that can be run at intervals", c.Check.Keyword())
+		return nil, fmt.Errorf("internal error: %s was scheduled as a periodic health check, but cannot be run as one", c.Check.Keyword())
 	}
 }
 

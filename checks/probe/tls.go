@@ -99,11 +99,11 @@ func authorities(file string) (*x509.CertPool, error) {
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the file set with ca: %w", err)
+		return nil, fmt.Errorf("cannot read the CA file set with ca: %w", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("ca: there is no certificate in %s", file)
+		return nil, fmt.Errorf("there is no certificate in the CA file %s", file)
 	}
 	return pool, nil
 }
@@ -113,11 +113,11 @@ func certificate(files virtual.SSL) (tls.Certificate, error) {
 	files.Key = cmp.Or(files.Key, files.Certificate)
 	chain, err := os.ReadFile(files.Certificate)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("cannot read the certificate: %w", err)
+		return tls.Certificate{}, fmt.Errorf("cannot read the client certificate: %w", err)
 	}
 	key, err := os.ReadFile(files.Key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("cannot read the key: %w", err)
+		return tls.Certificate{}, fmt.Errorf("cannot read the client certificate's key: %w", err)
 	}
 	if key, err = unlock(key, files.Password); err != nil {
 		return tls.Certificate{}, fmt.Errorf("cannot use the key %s: %w", files.Key, err)

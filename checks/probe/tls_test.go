@@ -65,9 +65,11 @@ func TestCheckFiles(t *testing.T) {
 		"nothing given": {virtual.SSL{}, nil},
 		"all well":      {virtual.SSL{CA: ca.File, Certificate: cert, Key: key}, nil},
 		"ended":         {virtual.SSL{CA: ca.File, Certificate: old, Key: oldKey}, []string{"certificate: " + old + " expired on "}},
-		"no key":        {virtual.SSL{Certificate: cert, Key: "/nothing/key"}, []string{"cannot read the key: open /nothing/key"}},
+		"no key": {virtual.SSL{Certificate: cert, Key: "/nothing/key"}, []string{
+			"cannot read the client certificate's key: open /nothing/key",
+		}},
 		"none is there": {virtual.SSL{CA: "/nothing/ca", Certificate: "/nothing/cert"}, []string{
-			"cannot read the file set with ca: open /nothing/ca", "cannot read the certificate: open /nothing/cert",
+			"cannot read the CA file set with ca: open /nothing/ca", "cannot read the client certificate: open /nothing/cert",
 		}},
 	} {
 		found := CheckFiles(tt.files, time.Now())

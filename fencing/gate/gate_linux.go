@@ -195,7 +195,7 @@ func (g *Gate) Arm(until time.Time, addrs []netip.Addr) error {
 func (g *Gate) armable(addrs []netip.Addr) error {
 	for _, a := range addrs {
 		if !g.vips[a] {
-			return fmt.Errorf("cannot unblock %s in nftables: the address is not managed by solovip's tables", a)
+			return fmt.Errorf("cannot unblock %s in nftables: this VIP has not been added to solovip's nftables rules", a)
 		}
 	}
 	return nil
@@ -210,8 +210,8 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 		}
 		left := until.Sub(start.Add(slack))
 		if left > maxHold {
-			return fmt.Errorf("cannot unblock %s in nftables for %v: the deadline is implausibly far away (it must be based on "+
-				"CLOCK_BOOTTIME)", list(addrs), quote.Duration(left))
+			return fmt.Errorf("internal error: cannot unblock %s in nftables for %v, which is implausibly long "+
+				"(the deadline must be based on CLOCK_BOOTTIME)", list(addrs), quote.Duration(left))
 		}
 		if left < minHold {
 			break

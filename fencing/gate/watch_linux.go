@@ -62,11 +62,11 @@ func (g *generation) now() (uint32, error) {
 	var buffer [256]byte
 	answer, err := g.ask(buffer[:])
 	if err != nil {
-		return 0, fmt.Errorf("cannot request the generation ID of the nftables ruleset: %w", err)
+		return 0, fmt.Errorf("cannot ask the kernel whether the nftables ruleset has changed: %w", err)
 	}
 	ad, err := netlink.NewAttributeDecoder(answer[generationHeaders:])
 	if err != nil {
-		return 0, fmt.Errorf("cannot read the generation ID of the nftables ruleset: %w", err)
+		return 0, fmt.Errorf("cannot tell from the kernel's answer whether the nftables ruleset has changed: %w", err)
 	}
 	ad.ByteOrder = binary.BigEndian
 	for ad.Next() {
@@ -74,7 +74,7 @@ func (g *generation) now() (uint32, error) {
 			return ad.Uint32(), nil
 		}
 	}
-	return 0, errors.New("the kernel's answer does not contain the generation ID of the nftables ruleset")
+	return 0, errors.New("cannot tell whether the nftables ruleset has changed: the kernel's answer has no generation ID")
 }
 
 // ask returns the kernel's answer, which has at least the headers. The kernel takes no lock for it, and answers before the request

@@ -28,7 +28,7 @@ var (
 	errHangs = errors.New("the status command timed out")
 
 	// errNoStop is used as the result of the stop command if there is none.
-	errNoStop = errors.New("there is no stop command")
+	errNoStop = errors.New("the guard has no stop command")
 
 	errEscaped = errors.New("solovip cannot stop the service, because it has detached from its start command and the guard has no " +
 		"stop command: add a stop command, keep the service in the foreground, or make it a systemd unit")
@@ -200,7 +200,8 @@ func (c *commands) ownState(ctx context.Context) (State, error) {
 	case len(members) > 0:
 		return Running, nil
 	case len(doubtful) > 0:
-		return Unknown, fmt.Errorf("process %d may belong to the service, but that is not certain, so it is not killed", doubtful[0].pid)
+		return Unknown, fmt.Errorf("process %d may belong to the service, but solovip is not sure and does not kill the process",
+			doubtful[0].pid)
 	case c.cfg.Status.isSet():
 		return c.status(ctx)
 	case c.unnamed() != nil:

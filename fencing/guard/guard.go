@@ -175,7 +175,7 @@ func New(cfg Config) (*Guard, error) {
 	case errors.Is(err, errDamaged):
 		cfg.Logger.Error("solovip's record of a guarded service in the run directory is damaged; searching for its processes", "err", err)
 	case err != nil && !errors.Is(err, os.ErrNotExist):
-		return nil, fmt.Errorf("guard %s: cannot read its run file: %w", cfg.Name, err)
+		return nil, fmt.Errorf("guard %s: cannot read solovip's record of the service: %w", cfg.Name, err)
 	case rec != nil && rec.Systemd != cfg.Systemd:
 		return nil, fmt.Errorf("guard %s: the service was started with a different systemd setting than the configuration now has "+
 			"(another unit, or commands instead of a unit, or the reverse): stop the service first", cfg.Name)
@@ -237,9 +237,9 @@ func Check(c Config) error {
 func (c *Config) complete() error {
 	switch {
 	case c.Name == "":
-		return errors.New("the guard has no name")
+		return errors.New("internal error: the guard has no name")
 	case c.RunDir == "":
-		return errors.New("the guard has no directory for its run file")
+		return errors.New("internal error: no run directory is set for the guard")
 	case c.Systemd == "" && !c.Start.isSet():
 		return errors.New("the guard needs a start command or a systemd unit")
 	case c.Systemd != "" && (c.Start.isSet() || c.Stop.isSet() || c.PIDFile != ""):

@@ -69,7 +69,7 @@ func (c *cages) ask(ctx context.Context) error {
 
 // list asks the engines which containers are the service's. All others that were there before are foreign.
 func (c *cages) list(sources []containers) error {
-	ctx, cancel := limit{"the time limit for an answer", engineLimit}.within(context.Background())
+	ctx, cancel := limit{"the time limit for querying the container engine", engineLimit}.within(context.Background())
 	defer cancel()
 	before, err := hostContainers()
 	if err != nil {

@@ -121,7 +121,7 @@ func (p process) started() time.Time {
 	const ticksPerSecond = 100 // USER_HZ is the same on all architectures that Go supports
 	var now unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &now); err != nil {
-		panic("guard: clock_gettime(CLOCK_BOOTTIME): " + err.Error())
+		panic("cannot read the kernel's clock CLOCK_BOOTTIME: " + err.Error())
 	}
 	since := time.Duration(p.ticks) * time.Second / ticksPerSecond
 	return time.Now().Add(since - time.Duration(now.Nano()))

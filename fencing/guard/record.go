@@ -101,7 +101,7 @@ func loadRecord(file string) (*record, error) {
 	}
 	if err != nil {
 		aside, asideErr := durable.SetAside(file)
-		return nil, errors.Join(fmt.Errorf("cannot use the run file %s: %w, and has been moved to %s: %w",
+		return nil, errors.Join(fmt.Errorf("cannot use %s, solovip's record of a guarded service: %w, and has been moved to %s: %w",
 			file, errDamaged, aside, err), asideErr)
 	}
 	boot, err := bootID()
@@ -123,7 +123,7 @@ func readRecord(file string) (*record, error) {
 		return nil, err
 	}
 	if r.Boot == "" || runFile(filepath.Dir(file), r.Name) != file {
-		return nil, errors.New("the file has no boot ID, or names a different guard")
+		return nil, errors.New("the record has no boot ID, or names a different guard than its file name does")
 	}
 	return &r, nil
 }
@@ -138,10 +138,10 @@ func (r *record) save(file string) error {
 		err = json.Indent(&text, append(b, '\n'), "", "  ")
 	}
 	if err != nil {
-		return fmt.Errorf("cannot write the run file %s: %w", file, err)
+		return fmt.Errorf("cannot write %s, solovip's record of the guarded service: %w", file, err)
 	}
 	if err := durable.Replace(file, text.Bytes(), 0o600); err != nil {
-		return fmt.Errorf("cannot write the run file: %w", err)
+		return fmt.Errorf("cannot write solovip's record of the guarded service: %w", err)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func forget(file string) error {
 	_ = os.Remove(groupsOf(file))
 	_ = os.Remove(cagesOf(file))
 	if err := os.Remove(file); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("cannot remove the run file: %w", err)
+		return fmt.Errorf("cannot remove solovip's record of the guarded service: %w", err)
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func outputOf(file string) string { return strings.TrimSuffix(file, fileSuffix) 
 func Adopt(runDir string, names []string, units func(context.Context) (Units, error), log *slog.Logger) ([]*Guard, error) {
 	files, err := filepath.Glob(filepath.Join(escapeGlob(runDir), filePrefix+"*"+fileSuffix))
 	if err != nil {
-		return nil, fmt.Errorf("cannot look for run files of guards: %w", err)
+		return nil, fmt.Errorf("cannot search the run directory for solovip's records of guarded services: %w", err)
 	}
 	for _, name := range names {
 		files = append(files, runFile(runDir, name))
@@ -202,8 +202,8 @@ func Adopt(runDir string, names []string, units func(context.Context) (Units, er
 		if damaged := errors.Is(err, errDamaged); damaged || errors.Is(err, os.ErrNotExist) {
 			if rec, err = seek(file); rec == nil && err == nil {
 				if damaged {
-					errs = append(errs, fmt.Errorf("the run file %s is damaged, and solovip found no process of its guarded "+
-						"service: either the service is a systemd unit, or its processes cannot be recognised", file))
+					errs = append(errs, fmt.Errorf("%s, solovip's record of a guarded service, is damaged, and no process of "+
+						"that service was found: either the service is a systemd unit, or its processes cannot be recognised", file))
 				}
 				continue
 			}

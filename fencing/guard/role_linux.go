@@ -190,7 +190,7 @@ func (r *role) awaitRole(ctx context.Context) (State, error) {
 	defer end()
 	doubted := false
 	for pause := r.cfg.paced(0); ; pause = r.cfg.paced(pause) {
-		once, cancel := limit{"the time limit for an answer", Patience}.within(ctx)
+		once, cancel := limit{"the time limit for querying the service's role", Patience}.within(ctx)
 		s, err := r.asked(once)
 		cancel()
 		if r.cfg.Doubted != nil && ctx.Err() == nil && (doubted || s == Unknown) {

@@ -280,7 +280,7 @@ func TestAStartThatFails(t *testing.T) {
 			check(t, os.Remove(p.dir))
 			check(t, os.WriteFile(p.dir, nil, 0o600)) // where the run directory was: a directory that is missing is made anew
 			return Config{Start: sh(stays, p.path("pid"))}
-		}, "run file"},
+		}, "cannot write solovip's record of the guarded service"},
 	}
 	for _, row := range rows {
 		t.Run(row.name, func(t *testing.T) {

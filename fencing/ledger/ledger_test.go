@@ -127,7 +127,7 @@ func TestDamageIsReportedWithItsPlace(t *testing.T) {
 	if got := ids(h.Records); got != "1-1 1-3" {
 		t.Errorf("read %q", got)
 	}
-	want := Path(dir) + ":2: the line is damaged and was skipped"
+	want := Path(dir) + ":2: this line of the fencing history is damaged and was skipped"
 	if len(h.Damaged) != 1 || h.Damaged[0].String() != want {
 		t.Errorf("damaged: %v, want %s", h.Damaged, want)
 	}

@@ -18,7 +18,7 @@ type Damage struct {
 
 // String returns the place and what was lost.
 func (d Damage) String() string {
-	text := fmt.Sprintf("%s:%d: the line is damaged", d.File, d.Line)
+	text := fmt.Sprintf("%s:%d: this line of the fencing history is damaged", d.File, d.Line)
 	if d.Saved > 0 {
 		return fmt.Sprintf("%s; %d of its records were recovered", text, d.Saved)
 	}

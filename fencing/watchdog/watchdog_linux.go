@@ -22,7 +22,8 @@ type Device struct {
 }
 
 // ErrLate means that the watchdog was not petted, because it would have reset the machine too late.
-var ErrLate = errors.New("no keepalive was sent to the watchdog, because that would delay the reset of this machine past the deadline")
+var ErrLate = errors.New("no keepalive was sent to the watchdog, because a keepalive would postpone the watchdog's reset " +
+	"of this machine past the deadline for stopping its VIPs and guarded services")
 
 // Open opens the device, /dev/watchdog for example, which starts its timer with the timeout that it has. Call
 // SetTimeout right after it. A device that does not reset the machine is closed again, and the error wraps ErrNoReset.

@@ -204,7 +204,7 @@ func explain(err error) error {
 	case errors.Is(err, unix.ENETUNREACH):
 		return fmt.Errorf("%w: the route's gateway is not in any of this host's subnets", err)
 	case errors.Is(err, unix.EINVAL):
-		return fmt.Errorf("%w: the route's source must be an address of this host, and its gateway must not be", err)
+		return fmt.Errorf("%w: the route's source must be an address of this host, and the gateway must be a different host", err)
 	case errors.Is(err, unix.EPERM):
 		return fmt.Errorf("%w: this needs CAP_NET_ADMIN", err)
 	}

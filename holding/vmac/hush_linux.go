@@ -152,7 +152,7 @@ func (k *Keeper) auditRules() {
 	}
 	if _, err := k.rules.ListTableOfFamily(table, nftables.TableFamilyINet); errors.Is(err, unix.ENOENT) {
 		if k.hush(); !k.failed {
-			k.Mended(table, "the nftables table had been removed")
+			k.Mended(table, "the nftables table for use_vmac had been removed")
 		}
 	}
 }

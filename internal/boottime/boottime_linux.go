@@ -19,7 +19,7 @@ func Now() time.Time { return At(clock(unix.CLOCK_BOOTTIME)) }
 func clock(id int32) time.Duration {
 	var ts unix.Timespec
 	if _, _, errno := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(id), uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
-		panic("boottime: clock_gettime: " + errno.Error())
+		panic("cannot read the kernel's clock CLOCK_BOOTTIME: " + errno.Error())
 	}
 	return time.Duration(ts.Nano())
 }
@@ -50,7 +50,7 @@ func Read() (now time.Time, suspended time.Duration) {
 func ID() (string, error) {
 	text, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
-		return "", fmt.Errorf("cannot read the boot ID: %w", err)
+		return "", fmt.Errorf("cannot read the kernel's boot ID: %w", err)
 	}
 	return strings.TrimSpace(string(text)), nil
 }

@@ -30,14 +30,14 @@ type Timer struct {
 func NewTimer() (*Timer, error) {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_BOOTTIME, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("cannot create boot-time timer: %w", err)
+		return nil, fmt.Errorf("cannot create a kernel timer (timerfd_create): %w", err)
 	}
 	c := make(chan struct{}, 1)
 	t := &Timer{C: c, file: os.NewFile(uintptr(fd), "timerfd")}
 	t.off.Store(true)
 	if t.conn, err = t.file.SyscallConn(); err != nil {
 		_ = t.file.Close() // nothing was done with it
-		return nil, fmt.Errorf("cannot create boot-time timer: %w", err)
+		return nil, fmt.Errorf("cannot create a kernel timer (timerfd_create): %w", err)
 	}
 	go t.run(c)
 	return t, nil
@@ -72,7 +72,7 @@ func (t *Timer) Set(at time.Time) error {
 	closed := t.conn.Control(func(fd uintptr) { set = unix.TimerfdSettime(int(fd), unix.TFD_TIMER_ABSTIME, &spec, nil) })
 	if err := errors.Join(closed, set); err != nil {
 		t.off.Store(true)
-		return fmt.Errorf("cannot set boot-time timer: %w", err)
+		return fmt.Errorf("cannot set a kernel timer (timerfd_settime): %w", err)
 	}
 	t.at = at
 	return nil

@@ -25,7 +25,7 @@ func NewWaker() (*Waker, error) {
 	w, event := &Waker{}, sigevent{signal: int32(unix.SIGCONT)}
 	_, _, errno := unix.RawSyscall(unix.SYS_TIMER_CREATE, unix.CLOCK_BOOTTIME, uintptr(unsafe.Pointer(&event)), uintptr(unsafe.Pointer(&w.id)))
 	if errno != 0 {
-		return nil, fmt.Errorf("cannot create a timer for SIGCONT: %w", errno)
+		return nil, fmt.Errorf("cannot create the timer that resumes solovip if a signal has stopped it: %w", errno)
 	}
 	return w, nil
 }
@@ -35,7 +35,7 @@ func (w *Waker) Set(at time.Time) error {
 	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(max(at.UnixNano(), 1))} // zero would stop the timer
 	_, _, errno := unix.RawSyscall6(unix.SYS_TIMER_SETTIME, uintptr(w.id), unix.TIMER_ABSTIME, uintptr(unsafe.Pointer(&spec)), 0, 0, 0)
 	if errno != 0 {
-		return fmt.Errorf("cannot set the timer for SIGCONT: %w", errno)
+		return fmt.Errorf("cannot set the timer that resumes solovip if a signal has stopped it: %w", errno)
 	}
 	return nil
 }

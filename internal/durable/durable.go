@@ -108,7 +108,7 @@ func ReadFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, &fs.PathError{Op: "read", Path: path, Err: errors.New("it is not a regular file")}
+		return nil, &fs.PathError{Op: "read", Path: path, Err: errors.New("this path is not a regular file")}
 	}
 	if info.Size() > maxFile {
 		return nil, &fs.PathError{Op: "read", Path: path, Err: errors.New("the file is too large")}

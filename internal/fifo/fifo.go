@@ -127,7 +127,7 @@ func (o *pipe) read(ctx context.Context) {
 		}
 		o.log.Warn("the script that reads a notify FIFO has failed, and will be restarted",
 			"fifo", o.cfg.Path, "again_in", pause, "err", err)
-		o.trouble(&o.unread, "the script that reads it has failed: "+err.Error())
+		o.trouble(&o.unread, "the script that reads the FIFO has failed: "+err.Error())
 		select {
 		case <-time.After(pause):
 			o.trouble(&o.unread, "")

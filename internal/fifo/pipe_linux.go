@@ -170,7 +170,7 @@ func openPipe(path, owner string) (*os.File, error) {
 	info, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = makePipe(path, owner); err != nil {
-			return nil, fmt.Errorf("cannot create the pipe: %w", err)
+			return nil, fmt.Errorf("cannot create the notify FIFO: %w", err)
 		}
 		info, err = os.Lstat(path)
 	}

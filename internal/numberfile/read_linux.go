@@ -11,7 +11,7 @@ import (
 
 // The reasons why a file that exists gives no number, besides those of the system.
 var (
-	errNoFile  = errors.New("it is not a regular file")
+	errNoFile  = errors.New("the path of the tracked file is not a regular file")
 	errEmpty   = errors.New("the file is empty: write a number into it (0 means healthy)")
 	errWritten = errors.New("another process is still writing the file")
 )

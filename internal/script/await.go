@@ -16,7 +16,7 @@ const (
 	unlimited = 100 * 365 * 24 * time.Hour
 )
 
-var errOutlived = errors.New("the state changed while the script was still running")
+var errOutlived = errors.New("the script was still running an hour after the state for which it was started had ended")
 
 // State is what a notify script is run for.
 type State struct {
@@ -51,7 +51,8 @@ func (s Script) AwaitIn(ctx context.Context, patience time.Duration, state State
 	case err := <-ended:
 		return err
 	case <-late.C:
-		return fmt.Errorf("%s: still running after %s: the next script does not wait for it", s.Args[0], quote.Duration(patience))
+		return fmt.Errorf("%s: still running after %s, so solovip no longer waits for this script before it runs the next one",
+			s.Args[0], quote.Duration(patience))
 	}
 }
 

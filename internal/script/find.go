@@ -43,7 +43,7 @@ func end(name string) {
 }
 
 // ErrNoAnswer means that the file system of a program does not answer.
-var ErrNoAnswer = errors.New("its file system is not responding")
+var ErrNoAnswer = errors.New("the file system that holds this program is not responding")
 
 // Find finds a program like [exec.LookPath], and reads the start of its file. While a process is being started,
 // every other start in this process has to wait. So a program on a file system that does not answer, for example

@@ -91,7 +91,7 @@ func safeEntry(name string, info fs.FileInfo) error {
 	mode := info.Mode()
 	switch {
 	case !ok:
-		return fmt.Errorf("%s: its owner is unknown", name)
+		return fmt.Errorf("cannot determine the owner of %s", name)
 	case stat.Uid != 0:
 		return fmt.Errorf("%s belongs to the user %d", name, stat.Uid)
 	case mode&fs.ModeSymlink != 0, mode.IsDir() && mode&fs.ModeSticky != 0:

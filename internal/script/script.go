@@ -76,7 +76,7 @@ func (s Script) Serve(ctx context.Context) error {
 // command creates the command of a script.
 func (s Script) command(ctx context.Context) (*exec.Cmd, error) {
 	if len(s.Args) == 0 {
-		return nil, errors.New("the command is empty")
+		return nil, errors.New("cannot run the script, because its command line is empty")
 	}
 	program, err := Find(ctx, s.Args[0])
 	if err != nil {

@@ -19,7 +19,7 @@ func (b Book) List() List {
 	}
 	text, err := json.Marshal(b)
 	if err != nil {
-		panic("succession: internal error: cannot encode the record of which node last ran a service: " + err.Error())
+		panic("internal error: cannot encode the record of which node last ran a service: " + err.Error())
 	}
 	return List(text)
 }

@@ -250,7 +250,7 @@ func namespacePIDs(status string) ([]int, error) {
 		}
 		return pids, nil
 	}
-	return nil, fmt.Errorf("%s has no NSpid line", status)
+	return nil, fmt.Errorf("cannot identify a process of the lab, because %s has no NSpid line", status)
 }
 
 // isService reports whether the process belongs to the guarded service, not to a daemon.

@@ -180,7 +180,7 @@ const cgroups = "/sys/fs/cgroup"
 // where nothing survives and no slow disk interferes.
 func privateMounts(job Job) error {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
-		return fmt.Errorf("cannot make mounts private: %w", err)
+		return fmt.Errorf("cannot isolate the lab's mounts from the host: %w", err)
 	}
 	// A container may forbid a new /proc. The old one, with the process IDs from outside, works, too.
 	_ = unix.Mount("proc", "/proc", "proc", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, "")

@@ -177,7 +177,7 @@ func (p *player) change(ctx context.Context, step scenario.Step) error {
 	case scenario.Await, scenario.MarkReady, scenario.Hold, scenario.Phase, scenario.Handover, scenario.StandbyOn, scenario.StandbyOff, scenario.TakeOver,
 		scenario.FenceNow, scenario.FenceClear, scenario.Take, scenario.MemberAdd, scenario.MemberRemove:
 	}
-	return errors.New("internal error: this step is not a fault or a repair")
+	return errors.New("internal error: the lab tried to run this step as a fault or a repair, but it is neither")
 }
 
 // rewire changes the connection between a host and the others.

@@ -104,7 +104,7 @@ type htmlLog struct{ Host, Tail string }
 func Page(w io.Writer, runs []*Run, ratios []Ratio) error {
 	t, err := template.New("page").Parse(pageHTML)
 	if err != nil {
-		return fmt.Errorf("cannot parse the template of the HTML report: %w", err)
+		return fmt.Errorf("internal error: cannot parse the template of the HTML report: %w", err)
 	}
 	p := htmlPage{CSS: template.CSS(pageCSS), JS: template.JS(pageJS), Good: true} //nolint:gosec // our own
 	passed := 0

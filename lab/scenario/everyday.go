@@ -152,7 +152,7 @@ func (k kind) on(members string) Scenario {
 	lines := strings.NewReplacer("; ", "\n    ").Replace
 	s, err := Parse(k.name, fmt.Sprintf(everydayText, everydayPrefix+k.name, k.text, lines(members), lines(k.steps), frozen))
 	if err != nil {
-		panic("scenario: " + err.Error()) // all its lines are part of the program
+		panic("internal error: cannot load a built-in scenario: " + err.Error()) // all its lines are part of the program
 	}
 	return s
 }

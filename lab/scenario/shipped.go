@@ -30,18 +30,18 @@ func Shipped() []Scenario {
 	const folder = "shipped"
 	entries, err := shipped.ReadDir(folder)
 	if err != nil {
-		panic("scenario: " + err.Error()) // the files are part of the program
+		panic("internal error: cannot load a built-in scenario: " + err.Error()) // the files are part of the program
 	}
 	var all []Scenario
 	for _, e := range entries {
 		path := folder + "/" + e.Name()
 		text, err := shipped.ReadFile(path)
 		if err != nil {
-			panic("scenario: " + err.Error())
+			panic("internal error: cannot load a built-in scenario: " + err.Error())
 		}
 		s, err := Parse(path, string(text))
 		if err != nil {
-			panic("scenario: " + err.Error())
+			panic("internal error: cannot load a built-in scenario: " + err.Error())
 		}
 		all = append(all, s)
 	}

@@ -171,7 +171,7 @@ func (s *SSH) Survives(c Cut) error {
 		}
 		hasPeersMAC := slices.ContainsFunc(c.MACs, func(m net.HardwareAddr) bool { return slices.Equal(m, mac) })
 		if hasPeersMAC || slices.Contains(c.Peers, hop) {
-			return fmt.Errorf("the SSH session from %s reaches this host through %s, so dropping ARP would disconnect it. "+
+			return fmt.Errorf("the SSH session from %s reaches this host through %s, so dropping ARP would end that session. "+
 				"Run this command from the console, or change --block: omit arp, and use ip instead of all", remote, hop)
 		}
 	}

@@ -79,7 +79,7 @@ func readResults(runDir string, checks map[lvs.CheckID]virtual.Checker) []lvs.Re
 // forgetResults removes the file. After an orderly shutdown the results are no longer valid.
 func forgetResults(runDir string) error {
 	if err := durable.RemoveJSON(resultsFile(runDir)); err != nil {
-		return fmt.Errorf("cannot remove the results of checks: %w", err)
+		return fmt.Errorf("cannot remove the file with the saved health check results: %w", err)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func Open(ctx context.Context, cfg Config) (*Conn, error) {
 	c := &Conn{namespace: cfg.Namespace, family: family, listed: new([]lvs.Destination)}
 	_, err = c.timeouts()
 	if errors.Is(err, syscall.ENOENT) {
-		err = fmt.Errorf("the module ip_vs was reloaded while this program was running: restart this program: %w", err)
+		err = fmt.Errorf("the module ip_vs was reloaded while solovip was running: restart solovip: %w", err)
 	}
 	if err != nil {
 		c.Close()
@@ -133,7 +133,7 @@ var prepared = sync.OnceValue(func() <-chan struct{} { //nolint:gochecknoglobals
 
 // prepare waits until moby/ipvs has been initialised.
 func prepare(ctx context.Context) error {
-	ctx, cancel := wait.Limit{Name: "the time limit for loading the module", Time: loadLimit}.Within(ctx)
+	ctx, cancel := wait.Limit{Name: "the time limit for loading the module ip_vs", Time: loadLimit}.Within(ctx)
 	defer cancel()
 	select {
 	case <-prepared():
@@ -187,7 +187,7 @@ func (c *Conn) by(limit time.Duration, f func(h *moby.Handle) error) error {
 	}
 	c.Close()
 	if err != nil {
-		err = fmt.Errorf("the kernel does not answer: %w", os.ErrDeadlineExceeded)
+		err = fmt.Errorf("the kernel does not answer an IPVS request: %w", os.ErrDeadlineExceeded)
 	}
 	return err
 }
@@ -254,7 +254,7 @@ func (c *Conn) carryOut(step lvs.Step) error {
 	case lvs.SetDaemon:
 		return c.setDaemon(s)
 	}
-	panic("ipvs: unknown step")
+	panic("internal error: unknown kind of change to the IPVS table")
 }
 
 // setDaemon stops the sync daemon of a role, and starts a new one if wanted. The settings of
@@ -276,7 +276,7 @@ func (c *Conn) setDaemon(s lvs.SetDaemon) error {
 func (c *Conn) stopped(role lvs.Role) error {
 	daemons, err := c.daemons()
 	if err == nil && daemons[role] != nil {
-		err = fmt.Errorf("sync daemon %s does not stop: %w", role, os.ErrDeadlineExceeded)
+		err = fmt.Errorf("the IPVS sync daemon (%s) does not stop: %w", role, os.ErrDeadlineExceeded)
 	}
 	return err
 }

@@ -76,7 +76,7 @@ func (s *socket) send(flags uint16, r message) error {
 func (s *socket) receive() ([]syscall.NetlinkMessage, error) {
 	n, err := unix.Read(s.netlink.GetFd(), s.in)
 	if errors.Is(err, unix.EAGAIN) {
-		return nil, fmt.Errorf("the kernel does not answer: %w", os.ErrDeadlineExceeded)
+		return nil, fmt.Errorf("the kernel does not answer an IPVS request: %w", os.ErrDeadlineExceeded)
 	}
 	if err != nil {
 		return nil, err

@@ -192,8 +192,8 @@ func (m *message) address(typ uint16, a netip.Addr) {
 
 // Errors in answers.
 var (
-	errNothing = errors.New("the kernel's answer is empty")
-	errGarbled = errors.New("the kernel's answer is garbled")
+	errNothing = errors.New("the kernel's answer to an IPVS request is empty")
+	errGarbled = errors.New("the kernel's answer to an IPVS request is garbled")
 )
 
 // attributes are the attributes of an answer, by type; nil: it is missing. Types that only newer kernels have are left out.

@@ -16,7 +16,7 @@ func ID(c virtual.Checker) lvs.CheckID {
 	c.Alpha = false
 	text, err := json.Marshal(&c) // it omits positions in the configuration file
 	if err != nil {
-		panic("settings: internal error: cannot encode a health check as JSON: " + err.Error())
+		panic("internal error: cannot encode a health check as JSON: " + err.Error())
 	}
 	// JSON omits the port of Bind if there is no address.
 	hashed := append(append(make([]byte, 0, 512), c.Check.Keyword()...), ' ')

@@ -276,7 +276,7 @@ func (s *Sender) Orphan() error {
 	}
 	err := descriptor.UseRaw(s.out, func(fd int) error { return unix.SetsockoptInt(fd, level, option, 1) })
 	if err != nil {
-		return fmt.Errorf("cannot allow sending adverts from a source address that has been removed: %w", err)
+		return fmt.Errorf("the source address of the adverts has been removed, and the socket cannot be set up to keep using it: %w", err)
 	}
 	return nil
 }

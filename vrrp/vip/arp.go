@@ -76,7 +76,7 @@ func parseARP(b []byte) (arp, error) {
 	}
 	if binary.BigEndian.Uint16(b) != arpHardware || binary.BigEndian.Uint16(b[2:]) != arpProtocol ||
 		b[4] != arpHardwareSize || b[5] != arpProtocolSize {
-		return arp{}, fmt.Errorf("arp packet is not for IPv4 over Ethernet: % x", b[:6])
+		return arp{}, fmt.Errorf("the ARP packet is not for IPv4 over Ethernet: % x", b[:6])
 	}
 	return arp{
 		op:        arpOp(binary.BigEndian.Uint16(b[6:])),

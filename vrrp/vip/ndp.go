@@ -114,7 +114,8 @@ func parseND(b []byte) (neighbour, error) {
 	case b[7] != ndHopLimit:
 		return neighbour{}, fmt.Errorf("the neighbour discovery packet has hop limit %d, so it came through a router", b[7])
 	case sumICMPv6(b) != 0xffff:
-		return neighbour{}, fmt.Errorf("wrong checksum %#04x", binary.BigEndian.Uint16(b[ip6Header+2:]))
+		return neighbour{}, fmt.Errorf("the neighbour discovery packet has a wrong checksum (%#04x)",
+			binary.BigEndian.Uint16(b[ip6Header+2:]))
 	}
 	for options := b[ip6Header+ndBody:]; len(options) > 0; {
 		size := 0

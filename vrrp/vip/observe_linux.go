@@ -31,7 +31,7 @@ import (
 func (k *Kernel) Observe(ctx context.Context, iface string, addrs []netip.Addr, emit func(addr netip.Addr, station MAC)) error {
 	link, err := k.link(iface)
 	if err != nil {
-		return fmt.Errorf("cannot observe ARP: %w", err)
+		return fmt.Errorf("cannot listen for address conflicts: %w", err)
 	}
 	if _, speaksARP := macOf(link); !speaksARP {
 		<-ctx.Done()
@@ -39,7 +39,7 @@ func (k *Kernel) Observe(ctx context.Context, iface string, addrs []netip.Addr, 
 	}
 	conn, err := listenConflicts(link, addrs)
 	if err != nil {
-		return fmt.Errorf("cannot observe ARP on %s: %w", iface, err)
+		return fmt.Errorf("cannot listen for address conflicts on %s: %w", iface, err)
 	}
 	defer func() { _ = conn.Close() }() // nothing was written that could be lost
 	stop := context.AfterFunc(ctx, func() {
@@ -54,7 +54,7 @@ func (k *Kernel) Observe(ctx context.Context, iface string, addrs []netip.Addr, 
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("cannot observe ARP on %s: %w", iface, explain(err))
+			return fmt.Errorf("cannot listen for address conflicts on %s: %w", iface, explain(err))
 		}
 		said, ok := heardOf(addrs[0], buffer[:n], from)
 		if !ok || !slices.Contains(addrs, said.addr) || !seen.fresh(time.Now(), said) {
@@ -62,7 +62,7 @@ func (k *Kernel) Observe(ctx context.Context, iface string, addrs []netip.Addr, 
 		}
 		ours, err := k.isOurs(said.station)
 		if err != nil {
-			return fmt.Errorf("cannot observe ARP on %s: %w", iface, err)
+			return fmt.Errorf("cannot listen for address conflicts on %s: %w", iface, err)
 		}
 		if !ours {
 			emit(said.addr, said.station)
@@ -133,7 +133,7 @@ func conflictFilter(addrs []netip.Addr) ([]bpf.RawInstruction, error) {
 	}
 	for _, addr := range addrs {
 		if addr.Is6() != addrs[0].Is6() || !addr.IsValid() {
-			return nil, fmt.Errorf("%s does not have the same IP version as %s", addr, addrs[0])
+			return nil, fmt.Errorf("the VIP %s does not have the same IP version as the VIP %s", addr, addrs[0])
 		}
 		b := addr.AsSlice()
 		program = append(program,

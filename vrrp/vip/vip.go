@@ -40,7 +40,7 @@ const Forever time.Duration = math.MaxInt64 - 1
 // below it. 0 means for ever. Lifetimes above 68 years are cut.
 func validSeconds(lifetime time.Duration) (int, error) {
 	if lifetime < 0 {
-		return 0, fmt.Errorf("the lifetime of the address (%s) has already expired", lifetime)
+		return 0, fmt.Errorf("the VIP cannot be added or renewed, because its lifetime (%s) has already expired", lifetime)
 	}
 	if lifetime == Forever {
 		return 0, nil

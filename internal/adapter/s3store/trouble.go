@@ -81,12 +81,12 @@ func fromStore(answer minio.ErrorResponse) bool { return answer.XMLName.Local ==
 func refusal(answer minio.ErrorResponse) bucket.Trouble {
 	switch answer.Code {
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch":
-		return bucket.Trouble{Why: "the store does not accept the keys", Next: newKeys}
+		return bucket.Trouble{Why: "the object store does not accept the keys in credentials_file", Next: newKeys}
 	case "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired":
 		return bucket.Trouble{Why: "the session token of the access keys has expired or is invalid", Next: newKeys}
 	case "AccessDenied":
 		return bucket.Trouble{
-			Why:  "the store denies access",
+			Why:  "the object store denies access to the bucket",
 			Next: "use access keys that are allowed to list the bucket, and to read, write and delete objects under the url",
 		}
 	case "RequestTimeTooSkewed":
@@ -95,7 +95,7 @@ func refusal(answer minio.ErrorResponse) bucket.Trouble {
 			Next: "check this host's clock with timedatectl, and correct it",
 		}
 	case minio.NoSuchBucket:
-		return bucket.Trouble{Why: "the store has no such bucket", Next: "create the bucket, or correct the url"}
+		return bucket.Trouble{Why: "the object store has no such bucket", Next: "create the bucket, or correct the url"}
 	case "AuthorizationHeaderMalformed", "AuthorizationQueryParametersError", "InvalidRegion", "PermanentRedirect":
 		return bucket.Trouble{
 			Why:  "the bucket is in a different region",

@@ -54,7 +54,8 @@ func readFiles(stateDir string) (stored, error) {
 			case format.Refused(err):
 				found.damaged = append(found.damaged, fmt.Sprintf("%s:%d: %v", file.Name, number, err))
 			case err != nil || !e.Valid():
-				found.damaged = append(found.damaged, fmt.Sprintf("%s:%d: the line is damaged and was skipped", file.Name, number))
+				found.damaged = append(found.damaged,
+					fmt.Sprintf("%s:%d: this line of the cluster's event history is damaged and was skipped", file.Name, number))
 			default:
 				found.entries = append(found.entries, e.Trimmed())
 			}

@@ -91,7 +91,7 @@ func (gs *Guards) grow(g *services, claim string, set settings.Claim) {
 			if service := g.always.Named(cfg.Name); service != nil {
 				return guard.NewRole(cfg, service)
 			}
-			return nil, fmt.Errorf("guard %s has no service to promote", cfg.Name)
+			return nil, fmt.Errorf("guard %s cannot promote its service, because the service has not been set up on this node", cfg.Name)
 		}
 	}
 	failed := g.always.Grow(set.Always, open(true))

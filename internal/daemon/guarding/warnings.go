@@ -13,7 +13,8 @@ func (gs *Guards) Warnings() (all []diagnose.Warning) {
 		if g.Stateful.Pacemaker != "" {
 			all = append(all, diagnose.Warning{
 				Claim: g.Protects, Guard: g.Name,
-				Text: "the OCF agent needs Pacemaker's " + g.Stateful.Pacemaker + ", and without that a replica may be missing data",
+				Text: "the OCF agent needs Pacemaker's " + g.Stateful.Pacemaker +
+					", which solovip does not provide, so a replica may be missing data",
 				Remedy: "use promote and role commands of your own, or make the VIP follow the service's own failover: " +
 					"see docs/tasks/data.md",
 			})

@@ -98,7 +98,7 @@ func (h *Host) subnetRestored(claim string, a holding.Address, err error) {
 			"err", fmt.Errorf("cannot add the route to the subnet of %s: %w", a, err))
 		return
 	}
-	h.Repairs.Add("route", claim, a.String()+": the route to its subnet was missing")
+	h.Repairs.Add("route", claim, a.String()+": the route to this VIP's subnet was missing")
 }
 
 // leaving reports whether this run or the previous one may have a virtual address at this place that the configuration no longer has.

@@ -35,7 +35,7 @@ type offer struct {
 
 var (
 	errNoOffer = errors.New("the preview of the reload is out of date, or a newer preview has replaced it")
-	errEdited  = errors.New("a file was edited after the preview; nothing was changed")
+	errEdited  = errors.New("a configuration file was edited after the preview of the reload; nothing was changed")
 )
 
 // judge ends an ordered reload. It returns why what was read must not be used, which is err unless that is nil.

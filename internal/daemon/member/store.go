@@ -120,7 +120,7 @@ func OpenStore(dir string, self Owner, log *slog.Logger) *Store {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		if !errors.Is(err, background.ErrNoAnswer) && !format.Refused(err) {
 			aside, asideErr := durable.SetAside(path)
-			err = errors.Join(fmt.Errorf("the unusable file was kept as %s: %w", cmp.Or(aside, path), err), asideErr)
+			err = errors.Join(fmt.Errorf("the unusable state file was kept as %s: %w", cmp.Or(aside, path), err), asideErr)
 		}
 		log.Error("this node's state file cannot be used, so its saved state is lost, including any standby mode. "+
 			"If this node is in a cluster, it takes no VIP until every other node has answered", "err", err)

@@ -181,7 +181,7 @@ func (n *Notifier) runNotify(claim *executor.Claim, a node.Notify, c reading.Com
 	}
 }
 
-var errQueueFull = errors.New("too many scripts are queued")
+var errQueueFull = errors.New("the script was skipped, because too many notify scripts are queued")
 
 // runner returns a function that runs a script, waits for it up to a limit, and has its result noted.
 func (n *Notifier) runner(claim *executor.Claim, a node.Notify, s script.Script, one *run) func(context.Context, time.Duration) error {

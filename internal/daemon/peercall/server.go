@@ -20,7 +20,7 @@ const maxCalls = 32
 
 var (
 	errNotANode = errors.New("only a node of the cluster may send commands")
-	errNoTicket = errors.New("the request arrived too late, or twice; nothing was done")
+	errNoTicket = errors.New("the handover request arrived too late, or was a duplicate; nothing was done")
 )
 
 // Order is a handover that an operator has typed on another node.
@@ -73,7 +73,7 @@ func (s *Server) send(r arbiter.Request, result reply) {
 func (s *Server) handle(ctx context.Context, r arbiter.Request) (reply, error) {
 	var c call
 	if err := json.Unmarshal([]byte(r.Has), &c); err != nil {
-		return reply{}, fmt.Errorf("cannot read the request: %w", err)
+		return reply{}, fmt.Errorf("cannot read the request from the other node: %w", err)
 	}
 	caller, isMember := s.Members().Member(r.From)
 	switch {

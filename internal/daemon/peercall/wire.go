@@ -50,7 +50,7 @@ type reply struct {
 func encode[M call | reply](message M) string {
 	text, err := json.Marshal(message)
 	if err != nil {
-		panic("peercall: internal error: cannot encode a message as JSON: " + err.Error())
+		panic("internal error: cannot encode a message for another node as JSON: " + err.Error())
 	}
 	return string(text)
 }

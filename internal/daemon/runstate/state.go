@@ -101,7 +101,7 @@ func readRunData(path string) (*Data, []byte, error) {
 		return nil, nil, err
 	}
 	if data.Boot == "" || data.Claims == nil {
-		return nil, nil, errors.New("the file is incomplete: the boot ID or the list of resource groups is missing")
+		return nil, nil, errors.New("the state file is incomplete: the boot ID or the list of resource groups is missing")
 	}
 	return &data, text, nil
 }
@@ -178,7 +178,7 @@ func (r *State) Write() error {
 	defer func(begin time.Time) { r.rested = begin.Add(10 * time.Since(begin)) }(time.Now())
 	text, err := r.encode()
 	if err != nil {
-		return fmt.Errorf("cannot encode solovip's state file for the run directory: %w", err)
+		return fmt.Errorf("internal error: cannot encode solovip's state file for the run directory: %w", err)
 	}
 	if r.foreign != nil {
 		text = format.Keep[Data](r.foreign, text)

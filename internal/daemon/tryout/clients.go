@@ -47,7 +47,7 @@ func (t *trial) noteAddresses() {
 			case !stays:
 				t.loss(stops)
 			case next.dropped && !before[addr].dropped:
-				t.loss(stops + ", because no_accept or vrrp_strict drops the packets to it")
+				t.loss(stops + ", because no_accept or vrrp_strict drops the packets to that VIP")
 			case next.link != before[addr].link && isOffNetwork(next.link, addr):
 				t.loss(stops + " on " + a.Interface + ": the VIP moves to " + next.link + ", which has no address in that network")
 			}

@@ -38,7 +38,7 @@ func Main(six bool) ([]netlink.Route, error) {
 	case err != nil:
 		return nil, fmt.Errorf("cannot list routes: %w", err)
 	case len(all) > MostRoutes:
-		return nil, fmt.Errorf("this host's main routing table has more than %d routes, which is too many for solovip to copy",
+		return nil, fmt.Errorf("the reverse-path filter workaround supports at most %d routes, but the main table has more",
 			MostRoutes)
 	}
 	return all, nil
