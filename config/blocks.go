@@ -462,7 +462,7 @@ func (l *loader) readWatchdog(f *Fencing, args []syntax.Word) {
 		dog.Device = args[0].Text
 		if !strings.HasPrefix(dog.Device, "/") {
 			remedy := reading.DidYouMean(dog.Device, slices.Sorted(maps.Keys(words)))
-			remedy = cmp.Or(remedy, "use off, or use preferred or required followed by the full path of the device")
+			remedy = cmp.Or(remedy, "use `off`, `preferred DEVICE` or `required DEVICE`, where DEVICE is a full path")
 			l.Fail(args[0], remedy, "watchdog %s is neither a mode nor an absolute path", quote(dog.Device))
 			return
 		}

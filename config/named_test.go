@@ -27,7 +27,7 @@ func TestOwnBlocksBesideAPlatformsFile(t *testing.T) {
 		"with an instance": {
 			map[string]string{"a.conf": clusterBlock + platformsFile},
 			true,
-			"reads only solovip's own blocks from /own/a.conf",
+			"ignores keepalived's blocks in it: /own/a.conf",
 		},
 		"a misspelled name": {map[string]string{"a.conf": strings.Replace(clusterBlock, "cluster", "clustr", 1)}, true, `unknown keyword "clustr"`},
 	} {

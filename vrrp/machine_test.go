@@ -38,7 +38,7 @@ func TestNewErrors(t *testing.T) {
 		edit func(c *Config)
 	}{
 		{"the VRID is 0", func(c *Config) { c.VRID = 0 }},
-		{"unknown version: 4", func(c *Config) { c.Version = 4 }},
+		{"unknown VRRP version: 4", func(c *Config) { c.Version = 4 }},
 		{"the priority is 0", func(c *Config) { c.Priority = 0 }},
 		{"interval: 0s", func(c *Config) { c.AdvertInterval = 0 }},
 		{"interval: 500ms", func(c *Config) { c.Version, c.AdvertInterval = V2, 500*time.Millisecond }},

@@ -233,7 +233,13 @@ func TestNginx(t *testing.T) {
 
 		{"client's certificate", over(get(s.mutual, virtual.URL{Path: "/", Regex: &virtual.Regex{Source: "CN=client"}}), virtual.TLS{Files: virtual.SSL{Certificate: s.certificate, Key: filepath.Join(s.dir, "client-key.pem")}}), ""},
 		{"client's key under a password", written(t, s.mutual, "certificate "+s.certificate+"\nkey "+s.locks+"\npassword secret", "url {\npath /\n}"), ""},
-		{"another password", over(get(s.mutual, virtual.URL{Path: "/"}), virtual.TLS{Files: virtual.SSL{Certificate: s.certificate, Key: s.locks, Password: "public"}}), "client-locked.key: the key cannot be decrypted: the password is wrong"},
+		{
+			"another password",
+			over(get(s.mutual, virtual.URL{Path: "/"}), virtual.TLS{
+				Files: virtual.SSL{Certificate: s.certificate, Key: s.locks, Password: "public"},
+			}),
+			"client-locked.key: the key cannot be decrypted: the password is wrong",
+		},
 		{"client without a certificate", over(get(s.mutual, virtual.URL{Path: "/"}), virtual.TLS{}), "status 400"},
 		{"key is not there", over(get(s.mutual, virtual.URL{Path: "/"}), virtual.TLS{Files: virtual.SSL{Certificate: s.certificate, Key: "/none"}}), "key: open /none"},
 	} {

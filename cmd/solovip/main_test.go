@@ -69,7 +69,10 @@ func TestUsage(t *testing.T) {
 		{"help for an unknown command", "-h fly", 2, "", "solovip: there is no help for \"fly\": 'solovip --help' shows the usage\n"},
 		{"version", "version", 0, "solovip ", ""},
 		{"unknown command", "fly", 2, "", "solovip: there is no command 'solovip fly': 'solovip --help' lists the commands\n"},
-		{"unknown subcommand", "config fly", 2, "", "solovip: there is no command 'solovip config fly': 'solovip config --help' lists the commands\n"},
+		{
+			"unknown subcommand", "config fly", 2, "",
+			"solovip: there is no command 'solovip config fly': 'solovip config --help' lists the commands\n",
+		},
 		{"unknown flag", "status --fly", 2, "", "solovip: flag provided but not defined: -fly: 'solovip status --help' lists the flags\n"},
 		{"unknown word", "status all", 2, "", "solovip: unexpected argument \"all\": 'solovip status --help' shows the usage\n"},
 		{"two files", "config check a b", 2, "", "solovip: wrong arguments; the usage is 'solovip config check [FILE]'\n"},
@@ -77,7 +80,11 @@ func TestUsage(t *testing.T) {
 			"too many claims", "fence why a b", 2, "",
 			"solovip: wrong arguments; the usage is 'solovip fence why [GROUP]': 'solovip status' shows the resource groups\n",
 		},
-		{"too few balancers", "init lb01=10.0.0.11", 2, "", "solovip: wrong arguments; the usage is 'solovip init NAME=ADDRESS NAME=ADDRESS...': for example lb01=10.0.0.11 lb02=10.0.0.12\n"},
+		{
+			"too few balancers", "init lb01=10.0.0.11", 2, "",
+			"solovip: wrong arguments; the usage is 'solovip init NAME=ADDRESS NAME=ADDRESS...': " +
+				"for example lb01=10.0.0.11 lb02=10.0.0.12\n",
+		},
 		{
 			"a word that no command reads", "trust-witness w1 --yes", 2, "",
 			"solovip: unexpected argument \"w1\": 'solovip trust-witness --help' shows the usage\n",

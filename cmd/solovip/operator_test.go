@@ -114,7 +114,10 @@ func TestQuestionsBeforeAMovePrintTheRanking(t *testing.T) {
 		{"handover VI_1 --to lb03", []status.Candidate{well, sick}, unserved},
 		{"standby on", []status.Candidate{well, away}, "standby off'.\n"},
 		{"standby on", []status.Candidate{sick, away}, unserved},
-		{"standby on", []status.Candidate{away}, "NO other node is ready to take over VI_1, so its VIPs may go DOWN (lb04: it is unreachable)."},
+		{
+			"standby on", []status.Candidate{away},
+			"NO other node is ready to take over VI_1, so its VIPs may go DOWN (lb04: it is unreachable).",
+		},
 	} {
 		snap, dir := *lease().Load(), t.TempDir()
 		snap.Claims = []status.Claim{{Name: "VI_1", Phase: status.Held, Next: c.next}}

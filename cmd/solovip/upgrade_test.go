@@ -61,7 +61,11 @@ func TestConfigUpgrade(t *testing.T) {
 	}{
 		{"two nodes", []string{"--node", "lb01=10.0.0.11", "--node", "lb02=10.0.0.12"}, []string{"node lb02 10.0.0.12", "--witness NAME=ADDRESS"}},
 		{"with a witness", []string{"--node", "lb01=10.0.0.11", "--node", "lb02=10.0.0.12", "--witness", "w1=10.0.0.13"}, []string{"witness w1 10.0.0.13", "https://10.0.0.13:2379"}},
-		{"by majority", []string{"--node", "lb01=10.0.0.11", "--node", "lb02=10.0.0.12", "--witness", "w1=10.0.0.13", "--quorum"}, []string{"witness w1 10.0.0.13", "put only the cluster block into its solovip.conf"}},
+		{
+			"by majority",
+			[]string{"--node", "lb01=10.0.0.11", "--node", "lb02=10.0.0.12", "--witness", "w1=10.0.0.13", "--quorum"},
+			[]string{"witness w1 10.0.0.13", "put only the cluster block into its solovip.conf"},
+		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			code, text, errOut := solovip(t, append(append([]string{"config", "upgrade"}, tt.args...), old)...)

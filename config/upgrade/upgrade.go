@@ -220,9 +220,9 @@ func (w *writer) guards() {
 		w.line("")
 		name := s.title()
 		if len(s.claims) > 1 {
-			w.line("# %s is started and stopped for %s. A guard can protect only one of those instances, "+
+			w.line("# %s is started and stopped for %s. A guard can protect only one instance or sync group, "+
 				"so your scripts continue to manage the service.", name, strings.Join(s.claims, " and "))
-			w.line("# If the service must run on only one node, put those instances into one vrrp_sync_group, " +
+			w.line("# If the service must run on only one node, put all the instances involved into one vrrp_sync_group, " +
 				"and generate this file again.")
 			continue
 		}

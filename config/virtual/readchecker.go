@@ -257,7 +257,8 @@ func (l *loader) readMisc(c *checkerDraft, own []*syntax.Node) bool {
 			check.Dynamic = true
 		case "user":
 			var ok bool
-			if check.User, ok = l.User(n.Args(), "the real server is not checked until this user exists on this host"); !ok {
+			check.User, ok = l.User(n.Args(), "the real server is not checked until this user exists on this host")
+			if !ok {
 				check.User = n.Args()[0].Text
 			}
 		}

@@ -373,7 +373,7 @@ func (k *Keeper) put(claim string, h *kept, fresh, untried map[string]bool) {
 			if missing && !errors.Is(why, errComing) {
 				k.Log.Info("a virtual route or rule that failed earlier has now been added", "claim", claim, "what", text)
 			} else if !missing && !first {
-				k.Mended(claim, text+": the route or rule had been removed")
+				k.Mended(claim, text+": the address, route or rule had been removed")
 			}
 		}
 	}

@@ -19,7 +19,7 @@ func Now() time.Time { return At(clock(unix.CLOCK_BOOTTIME)) }
 func clock(id int32) time.Duration {
 	var ts unix.Timespec
 	if _, _, errno := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(id), uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
-		panic("cannot read the kernel's clock CLOCK_BOOTTIME: " + errno.Error())
+		panic("cannot read the kernel's clock CLOCK_BOOTTIME or CLOCK_MONOTONIC: " + errno.Error())
 	}
 	return time.Duration(ts.Nano())
 }

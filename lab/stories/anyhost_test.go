@@ -95,7 +95,7 @@ func TestReloadCommand(t *testing.T) {
 	c.N2.Shell(add)
 	expectAnswer(t, c.N2, "reload", 0, second+" is added", "VI_1 on n1 is missing the VIP "+second)
 	expectAnswer(t, c.N1, "reload", 0, "n2 has the same", "configuration reloaded")
-	expectAnswer(t, c.N1, "reload --dry-run", 0, "no statement is added")
+	expectAnswer(t, c.N1, "reload --dry-run", 0, "no configuration statement is added")
 	awaitStatusText(c, c.W1, cluster.VIP+", "+second)
 	c.Await("the new VIP is served", func() bool { return c.N1.Has(second) })
 	if s, _ := c.N1.Status(); s.EditedFile != "" {

@@ -85,7 +85,8 @@ func TestDownloadedRepositoryRefusesTampering(t *testing.T) {
 	t.Parallel()
 	dist := downloadsFor(t, load.BootedHosts)
 	s := bootSite(t, siteNet, siteVIP)
-	// The byte at offset 24 begins a time stamp in the package's header. The package stays valid, so only its checksum can expose the change.
+	// The byte at offset 24 begins a time stamp in the package's header. The package stays valid, so only its checksum
+	// can expose the change.
 	const changePackage = "cd /srv/solovip/apt; printf 7 | dd of=solovip_1.1.0_amd64.deb bs=1 seek=24 conv=notrunc; " +
 		"dpkg --info solovip_1.1.0_amd64.deb; "
 	for name, tampering := range map[string]string{

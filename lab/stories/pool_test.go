@@ -228,7 +228,7 @@ func TestVMTunnelAndIPv6(t *testing.T) {
 		_ = six["s2"].Close()
 		p.serves(poolVIP+":80", "s2")
 		p.serves("[fd02::100]:80", "s1")
-		if said := p.d.says(); !strings.Contains(strings.Join(strings.Fields(said), " "), "cannot connect to [fd02::12]:80: connection refused") {
+		if said := p.d.says(); !strings.Contains(oneLine(said), "cannot connect to [fd02::12]:80: connection refused") {
 			t.Errorf("the check over IPv6 has not reached the server:\n%s", said)
 		}
 	})

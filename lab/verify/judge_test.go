@@ -206,7 +206,10 @@ func TestJudgeOfTheLedger(t *testing.T) {
 	}{
 		{fenced, "", nil},
 		{fenced, "n1:permission,n2:lost", nil},
-		{fenced, "none", []string{"the nodes' fencing histories (NODE:CAUSE) contain n1:permission,n2:lost, but the scenario expects none"}},
+		{
+			fenced, "none",
+			[]string{"the nodes' fencing histories (NODE:CAUSE) contain n1:permission,n2:lost, but the scenario expects none"},
+		},
 		{powerOff(), "none", nil},
 		{powerOff(), "n1:lost", []string{"the nodes' fencing histories (NODE:CAUSE) contain none, but the scenario expects n1:lost"}},
 	}

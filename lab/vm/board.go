@@ -15,9 +15,11 @@ func (m Machine) board() board {
 		return board{
 			emulator:      "qemu-system-aarch64",
 			debianPackage: "qemu-system-arm",
-			hardware:      []string{"-machine", "virt", "-cpu", "cortex-a53", "-serial", "chardev:console", "-device", "pci-serial,chardev=output"},
-			console:       "ttyAMA0",
-			output:        "ttyS0",
+			hardware: []string{
+				"-machine", "virt", "-cpu", "cortex-a53", "-serial", "chardev:console", "-device", "pci-serial,chardev=output",
+			},
+			console: "ttyAMA0",
+			output:  "ttyS0",
 		}
 	}
 	return board{

@@ -81,7 +81,7 @@ func endWorker(ctx context.Context, opt Options, worker int, kill bool) error {
 		awaitUnlock(ctx, opt.RunDir, worker)
 	}
 	if hasLock(opt.RunDir, worker) {
-		return fmt.Errorf("solovip's process %d was killed but has not exited, perhaps because a disk hangs: "+
+		return fmt.Errorf("solovip's process %d cannot finish exiting, perhaps because a disk hangs: "+
 			"its VIPs and routes cannot be removed yet", worker)
 	}
 	return nil

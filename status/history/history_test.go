@@ -68,7 +68,7 @@ func TestHistoryOverRestarts(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if len(damaged) != 1 || !strings.Contains(damaged[0], "events.jsonl:3: the line is damaged") {
+	if len(damaged) != 1 || !strings.Contains(damaged[0], "events.jsonl:3: this line of the cluster's event history is damaged") {
 		t.Errorf("damaged: %q", damaged)
 	}
 	last, err := Holders(dir)

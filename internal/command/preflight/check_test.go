@@ -112,11 +112,20 @@ func TestCheckFindsWhatTheHostLacks(t *testing.T) {
 		global, lines string
 		want          []string // the beginning of each finding
 	}{
-		"all there":               {"", "interface here\nmcast_src_ip 127.0.0.1", nil},
-		"no such interface":       {"", "interface none0", []string{"x.conf:5:11: warning: this host has no interface none0: V is in FAULT"}},
-		"one of an address":       {"", "interface here\nvirtual_ipaddress_excluded {\n10.0.0.4 dev none0\n10.0.0.5 dev none0\n}", []string{"x.conf:7:1: warning: this host has no interface none0"}},
-		"one of a route":          {"", "interface here\nvirtual_routes {\n10.0.0.0/8 dev none0\n10.1.0.0/16 dev none1 no_track\n}", []string{"x.conf:4:15: warning: this host has no interface none0"}},
-		"one that is not tracked": {"", "interface here\nvirtual_ipaddress_excluded {\n10.0.0.4 dev none0 no_track\n}", []string{"x.conf:7:1: warning: this host has no interface none0: V runs without the address 10.0.0.4"}},
+		"all there":         {"", "interface here\nmcast_src_ip 127.0.0.1", nil},
+		"no such interface": {"", "interface none0", []string{"x.conf:5:11: warning: this host has no interface none0: V is in FAULT"}},
+		"one of an address": {
+			"", "interface here\nvirtual_ipaddress_excluded {\n10.0.0.4 dev none0\n10.0.0.5 dev none0\n}",
+			[]string{"x.conf:7:1: warning: this host has no interface none0"},
+		},
+		"one of a route": {
+			"", "interface here\nvirtual_routes {\n10.0.0.0/8 dev none0\n10.1.0.0/16 dev none1 no_track\n}",
+			[]string{"x.conf:4:15: warning: this host has no interface none0"},
+		},
+		"one that is not tracked": {
+			"", "interface here\nvirtual_ipaddress_excluded {\n10.0.0.4 dev none0 no_track\n}",
+			[]string{"x.conf:7:1: warning: this host has no interface none0: V runs without the address 10.0.0.4"},
+		},
 		"a tracked one":           {"", "interface here\ntrack_interface {\nnone0\nnone1 weight 5\n}", []string{"x.conf:7:1: warning: this host has no interface none0"}},
 		"a definition is missing": {"", "interface $IF", []string{"x.conf:5:11: warning: this host has no interface $IF"}},
 		"it comes later":          {"dynamic_interfaces", "interface none0", nil},
@@ -224,9 +233,10 @@ func TestCheckNamesAllThatCannotWork(t *testing.T) {
 		bfd + "static_ipaddress {\n192.0.2.77 dev lo\n}\n": "",
 		"static_ipaddress {\n10.1.1.1/24 dev none0\n}\n":   "x.conf:2:1: warning: this host has no interface none0",
 		"static_routes {\n10.1.0.0/16 dev none0\n}\n":      "x.conf:1:1: warning: this host has no interface none0",
-		"net_namespace_ipvs none0\n" + server:              "x.conf:1:1: warning: none of the virtual servers will work: there is no network namespace none0",
-		"track_file f {\nfile " + dir + "/f\n}\n":          "",
-		"track_file f {\nfile " + dir + "/none/f\n}\n":     "x.conf:1:12: warning: there is no directory " + dir + "/none",
+		"net_namespace_ipvs none0\n" + server: "x.conf:1:1: warning: none of the virtual servers will work: " +
+			"there is no network namespace none0",
+		"track_file f {\nfile " + dir + "/f\n}\n":      "",
+		"track_file f {\nfile " + dir + "/none/f\n}\n": "x.conf:1:12: warning: there is no directory " + dir + "/none",
 	} {
 		found := Check(siteOf(t, text), "")
 		if want == "" && len(found) > 0 || want != "" && (len(found) != 1 || !strings.Contains(found[0].String(), want)) {
@@ -249,7 +259,8 @@ func TestCheckFindsMissingCapabilities(t *testing.T) {
 	if err := unix.Capset(&header, &sets[0]); err != nil {
 		t.Fatal(err)
 	}
-	if found := Check(site, ""); len(found) != 1 || !strings.Contains(found[0].String(), "error: root does not have CAP_NET_ADMIN and CAP_NET_RAW") {
+	const want = "error: root does not have CAP_NET_ADMIN and CAP_NET_RAW"
+	if found := Check(site, ""); len(found) != 1 || !strings.Contains(found[0].String(), want) {
 		t.Errorf("as root: %v", found)
 	}
 	if found := Check(site, "b"); len(found) > 0 {

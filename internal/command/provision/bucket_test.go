@@ -18,7 +18,10 @@ func TestHabitsOfAStore(t *testing.T) {
 	if err := os.WriteFile(keys, []byte("aws_access_key_id = a\naws_secret_access_key = b\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for want, conduct := range map[string]tinystore.Conduct{"keeps old versions": {Versions: true}, "the object store is too slow": {Away: bucket.Timeout}} {
+	for want, conduct := range map[string]tinystore.Conduct{
+		"keeps old versions":           {Versions: true},
+		"the object store is too slow": {Away: bucket.Timeout},
+	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			server := httptest.NewServer(tinystore.New(t.TempDir(), conduct, func(tinystore.Request) {}))

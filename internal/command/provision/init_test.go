@@ -121,12 +121,19 @@ func TestWhichClusterIsRefused(t *testing.T) {
 		want string
 	}{
 		{"there already", InitOptions{Cluster: "main", Nodes: free}, "already the witness of the cluster main"},
-		{"a file is there", InitOptions{Cluster: "broken", Nodes: free}, "already exists, but the witness is not serving the cluster in that file"},
+		{
+			"a file is there", InitOptions{Cluster: "broken", Nodes: free},
+			"already exists, but the witness is not serving the cluster in that file",
+		},
 		{"another mode", InitOptions{Cluster: "edge", Nodes: free, Quorum: true}, "leave out --quorum"},
 		{"another timing", InitOptions{Cluster: "edge", Nodes: free, Fast: true}, "leave out --fast"},
 		{"a name that is a path", InitOptions{Cluster: "../edge", Nodes: free}, "is not a valid cluster name"},
 		{"a bad name", InitOptions{Cluster: "ed ge", Nodes: free}, "nothing was changed"},
-		{"a balancer of another cluster", InitOptions{Cluster: "edge", Nodes: []config.Member{free[0], balancer(t, "b=192.0.2.12")}}, "192.0.2.12 is already the address of lb02 in the cluster main"},
+		{
+			"a balancer of another cluster",
+			InitOptions{Cluster: "edge", Nodes: []config.Member{free[0], balancer(t, "b=192.0.2.12")}},
+			"192.0.2.12 is already the address of lb02 in the cluster main",
+		},
 	} {
 		if _, err := here.withCluster(site, c.opt); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)

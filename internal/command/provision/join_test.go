@@ -89,7 +89,10 @@ func TestJoinChecksWhatItGets(t *testing.T) {
 		{"the file of a witness of several clusters", "", "include /etc/solovip/clusters/*.conf\n" + witnessBlock, "sent no cluster block"},
 		{"a cluster without this host", "", strings.Replace(mainCluster, "lb01", "lb09", 1), `no node "lb01"`},
 		{"a mistake", "", strings.Replace(mainCluster, "192.0.2.12", "192.0.2", 1), "is not the address of a host"},
-		{"a cluster block of the host's own", strings.Replace(mainCluster, "main", "other", 1), mainCluster, "has a block for the cluster other"},
+		{
+			"a cluster block of the host's own", strings.Replace(mainCluster, "main", "other", 1), mainCluster,
+			"has a block for the cluster other",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			here := install(t, map[string]string{"solovip.conf": c.present})

@@ -116,7 +116,7 @@ var (
 	ServiceDownOnBackup = Row{health.SpareService, health.Degraded, "a guarded service is down here ({2})", "{3}"}
 	ServiceRecovering   = Row{
 		health.SpareService, health.Degraded,
-		"the guarded services have failed here; this node takes the VIP {2}",
+		"this node's guarded services have failed, and it takes the VIP {2}",
 		watch,
 	}
 	ServiceStaysOut = Row{

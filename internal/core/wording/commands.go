@@ -37,7 +37,7 @@ var (
 	NoSuchNode        = with2[string, string]("no-such-node", "there is no node %q in the cluster; the nodes are: %s")
 	PeerWouldNotTake  = with3[string, string, string]("peer-would-not-take", "%s would not take %s: %s")
 	StationNotOff     = with1[string]("station-not-off",
-		"%s. That host is therefore not off: power it off, or remove the VIP from it. If that host is a member, "+
+		"%s. That host is therefore not off: power it off, or remove the VIP from it. If a member holds the VIP there, "+
 			"then either it has a different mesh key or cluster name, or this node was removed from the cluster. "+
 			"Run `solovip member list` on that host, and if the list does not include this node, "+
 			"add this node again with `solovip member add` there")

@@ -245,7 +245,8 @@ func TestNewerStateIsRefused(t *testing.T) {
 	const newer = `{"format":99,"incarnation":"later"}`
 	dir, text := conftest.FileWith(t, "node.json", newer)
 	OpenStore(dir, Owner{}, slog.New(slog.DiscardHandler)) // as if the disk had not answered RefuseNewer
-	if err := RefuseNewer(dir); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), "node.json: the data has format 99") || text() != newer {
+	const want = "node.json: the data has format 99"
+	if err := RefuseNewer(dir); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), want) || text() != newer {
 		t.Errorf("%v; it has %s", err, text())
 	}
 }

@@ -20,7 +20,7 @@ const maxCalls = 32
 
 var (
 	errNotANode = errors.New("only a node of the cluster may send commands")
-	errNoTicket = errors.New("the handover request arrived too late, or was a duplicate; nothing was done")
+	errNoTicket = errors.New("the request arrived too late, or was a duplicate; nothing was done")
 )
 
 // Order is a handover that an operator has typed on another node.
