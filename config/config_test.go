@@ -504,8 +504,8 @@ func TestWatchdog(t *testing.T) {
 		{"watchdog preferred /dev/watchdog1", Watchdog{WatchdogPreferred, "/dev/watchdog1"}, ""},
 		{"watchdog /dev/watchdog", Watchdog{WatchdogPreferred, "/dev/watchdog"}, ""},
 		{"watchdog require", Watchdog{}, `did you mean "required"?`},
-		{"watchdog dev", Watchdog{}, "where DEVICE is a full path"},
-		{"watchdog required watchdog0", Watchdog{}, "where DEVICE is a full path"},
+		{"watchdog dev", Watchdog{}, "use `off`, `preferred DEVICE` or `required DEVICE`, where DEVICE is a full path"},
+		{"watchdog required watchdog0", Watchdog{}, "use `off`, `preferred DEVICE` or `required DEVICE`, where DEVICE is a full path"},
 		{"watchdog off /dev/watchdog", Watchdog{},
 			"use watchdog off without a device, or give at most one device after preferred or required, " +
 				"as in watchdog required /dev/watchdog"},

@@ -139,8 +139,7 @@ func Overlooked(n *Node, now time.Time) string {
 		boundToRefuse := v.Do == arbiter.Refuse && in.Bound.Node != ""
 		otherWant := in.Want != c.want && !boundToRefuse
 		if v.Do != c.verdict.Do || otherWant || otherDeadline {
-			return fmt.Sprintf("internal error: the decision whether to hold %s is out of date: it should be %v until %v, "+
-				"but is still %v until %v", c.cfg.Name, v.Do, v.Until, c.verdict.Do, c.verdict.Until)
+			return fmt.Sprintf("%s: %v until %v, not %v until %v", c.cfg.Name, v.Do, v.Until, c.verdict.Do, c.verdict.Until)
 		}
 	}
 	return ""

@@ -147,7 +147,7 @@ func delayReason(d membership.Delay) arbiter.Reason {
 		return arbiter.Because(arbiter.ReasonOther, "until the permissions granted under the previous list of members have expired")
 	case membership.AwaitsFormerNode:
 		text := fmt.Sprintf("until a node from the previous list of members uses the current list (%v). Start one of these nodes "+
-			"(%s) at its listed address. If you cannot start any of them, stop solovip on all other members and run "+
+			"(%s) at its listed address. If none of them starts, stop solovip on all other members and run "+
 			"`solovip member reset` here",
 			d.List, strings.Join(d.List.Former, ", "))
 		return arbiter.Because(arbiter.ReasonManual, text)

@@ -94,7 +94,7 @@ func TestUsage(t *testing.T) {
 		{"keepalived's flags without an effect", "node -t -DdGXRam -S 0 -x -P -r /run/v.pid -c /run/c.pid -b /run/b.pid -f /nowhere/x.conf", 2, "/nowhere/x.conf", ""},
 		{
 			"a flag of keepalived that would need one", "node -V", 2, "",
-			"solovip: keepalived's option --dont-release-vrrp is not supported: two nodes",
+			"solovip: keepalived's option --dont-release-vrrp is not supported: it could leave the same VIPs on two nodes",
 		},
 		{"one with a value", "node -s blue", 2, "", "add net_namespace blue at the top of the configuration\n"},
 		{"lab", "lab list", 0, "failover", ""},

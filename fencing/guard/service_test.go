@@ -446,7 +446,7 @@ func TestNewRefuses(t *testing.T) {
 		says string
 	}{
 		{Config{RunDir: dir, Start: sh("true")}, "no name"},
-		{Config{Name: "a", Start: sh("true")}, "no directory"},
+		{Config{Name: "a", Start: sh("true")}, "no run directory"},
 		{Config{Name: "a", RunDir: dir, Stop: sh("true")}, "needs a start command"},
 		{Config{Name: "a", RunDir: dir, Start: sh("true"), Systemd: "a.service", Units: units}, "choose one"},
 		{Config{Name: "a", RunDir: dir, Systemd: "a.service"}, "no connection to systemd"},
