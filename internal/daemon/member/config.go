@@ -35,8 +35,7 @@ func (o Options) Broken() error {
 func (o Options) BrokenBy(report *config.Report) error {
 	for _, f := range report.Findings {
 		if f.Severity == config.Error {
-			return fmt.Errorf("%w, the first at %s: %s (run `solovip config check %s` to list them all)",
-				ErrConfig, f.Pos, f.Text, o.File)
+			return fmt.Errorf("%w, the first at %s: %s (`solovip config check %s` lists all)", ErrConfig, f.Pos, f.Text, o.File)
 		}
 	}
 	return o.Broken()
