@@ -26,7 +26,7 @@ func (s *site) explain(ctx context.Context, cluster, id, claim string) (status.S
 	}
 	var failures []string
 	for _, r := range nodesWith(heard, claim) {
-		if !takesCalls(r) {
+		if !c.voter.heard.canCall(r.Node) {
 			failures = append(failures, r.Node+" "+peercall.ErrOldRelease.Error())
 			continue
 		}

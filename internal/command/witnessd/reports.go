@@ -39,18 +39,30 @@ func (r *reports) noteRelease(now time.Time, name string, mismatch status.Mismat
 type heardReport struct {
 	report arbiter.Report
 	at     time.Time
+	// takesCalls is kept until the member restarts. A node of release 0.4.0 that relays a newer node's report drops the fields that it
+	// does not know, so a single report can make its origin look older than it is.
+	takesCalls bool
 }
 
 func (r *reports) note(now time.Time, report arbiter.Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if before, known := r.last[report.Node]; known && !report.Newer(before.report) {
+	before, known := r.last[report.Node]
+	if known && !report.Newer(before.report) {
 		return
 	}
 	if r.last == nil {
 		r.last = map[string]heardReport{}
 	}
-	r.last[report.Node] = heardReport{report.Sorted(), now}
+	tookCalls := before.takesCalls && before.report.Incarnation == report.Incarnation
+	r.last[report.Node] = heardReport{report: report.Sorted(), at: now, takesCalls: tookCalls || takesCalls(report)}
+}
+
+// canCall reports whether a member is known to run a release that takes calls from a witness.
+func (r *reports) canCall(member string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.last[member].takesCalls
 }
 
 // of returns the latest report of each of the members.
