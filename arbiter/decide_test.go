@@ -380,7 +380,9 @@ func TestDecideTwoPeers(t *testing.T) {
 		{"one silent is enough to consult", veto, []Peer{says("n2", No), silent("n3")}, Consult, "", "no answer yet from n3"},
 		{"silence goes before absence", veto, []Peer{{Name: "n2", Alive: No}, silent("n3")}, Consult, "", "no answer yet from n3"},
 		{
-			"all absent are named", veto, []Peer{{Name: "n2", Alive: No}, {Name: "n3", Alive: No}}, Refuse, "",
+			"all absent are named", veto,
+			[]Peer{{Name: "n2", Alive: No}, {Name: "n3", Alive: No}},
+			Refuse, "",
 			"this node cannot reach n2, n3, and does not take over because on_isolation is set to hold",
 		},
 		{

@@ -341,15 +341,23 @@ func TestIPv6(t *testing.T) {
 		}
 	}
 	for _, tt := range []struct{ name, lines, want string }{
-		{"a VIP behind a source of IPv4", "unicast_src_ip 10.0.0.1\nvirtual_ipaddress {\n2001:db8::1\n}",
-			"error: 2001:db8::1 is not of the same address family as the source 10.0.0.1: keepalived drops it"},
-		{"a peer behind a VIP of IPv4", "virtual_ipaddress {\n10.0.0.3\n}\nunicast_peer {\nfe80::2\n}",
-			"error: unicast_peer fe80::2 is not of the same address family"},
-		{"a source behind a VIP of IPv6", "virtual_ipaddress {\nfe80::5\n}\nmcast_src_ip 10.0.0.1",
-			"warning: mcast_src_ip 10.0.0.1 is not of the same address family"},
+		{
+			"a VIP behind a source of IPv4", "unicast_src_ip 10.0.0.1\nvirtual_ipaddress {\n2001:db8::1\n}",
+			"error: 2001:db8::1 is not of the same address family as the source 10.0.0.1: keepalived drops it",
+		},
+		{
+			"a peer behind a VIP of IPv4", "virtual_ipaddress {\n10.0.0.3\n}\nunicast_peer {\nfe80::2\n}",
+			"error: unicast_peer fe80::2 is not of the same address family",
+		},
+		{
+			"a source behind a VIP of IPv6", "virtual_ipaddress {\nfe80::5\n}\nmcast_src_ip 10.0.0.1",
+			"warning: mcast_src_ip 10.0.0.1 is not of the same address family",
+		},
 		{"version 2", "version 2\nvirtual_ipaddress {\nfe80::5\n}", ""},
-		{"version 2 behind the family", "virtual_ipaddress {\nfe80::5\n}\nversion 2",
-			"warning: version 2 is ignored, because it follows an IPv6 address: version 3 is used"},
+		{
+			"version 2 behind the family", "virtual_ipaddress {\nfe80::5\n}\nversion 2",
+			"warning: version 2 is ignored, because it follows an IPv6 address: version 3 is used",
+		},
 		{"version 2 with vrrp_strict", "strict_mode\nversion 2\nvirtual_ipaddress {\nfe80::5\n}", "warning: vrrp_strict does not allow version 2 over IPv6"},
 		{
 			"version 2 with a password", "version 2\nauthentication {\nauth_type PASS\nauth_pass abc\n}\nvirtual_ipaddress {\nfe80::5\n}",
@@ -359,8 +367,10 @@ func TestIPv6(t *testing.T) {
 			"version 2 with AH", "version 2\nauthentication {\nauth_type AH\nauth_pass abc\n}\nvirtual_ipaddress {\nfe80::5\n}",
 			"warning: auth_type AH does not work over IPv6",
 		},
-		{"detection of duplicates", "virtual_ipaddress {\nfe80::5 -nodad\n}",
-			"warning: -nodad is ignored, because solovip always adds fe80::5 without"},
+		{
+			"detection of duplicates", "virtual_ipaddress {\nfe80::5 -nodad\n}",
+			"warning: -nodad is ignored, because solovip always adds fe80::5 without",
+		},
 		{"an address to speak from", "virtual_ipaddress {\nfe80::5 preferred_lft forever\n}", ""},
 		{"for no time", "virtual_ipaddress {\nfe80::5 preferred_lft always\n}", `warning: preferred_lft "always" is not a time`},
 		{"none to speak from", "virtual_ipaddress {\nfe80::5 preferred_lft 0\n}", ""},
@@ -506,12 +516,18 @@ func TestWatchdog(t *testing.T) {
 		{"watchdog require", Watchdog{}, `did you mean "required"?`},
 		{"watchdog dev", Watchdog{}, "use `off`, `preferred DEVICE` or `required DEVICE`, where DEVICE is a full path"},
 		{"watchdog required watchdog0", Watchdog{}, "use `off`, `preferred DEVICE` or `required DEVICE`, where DEVICE is a full path"},
-		{"watchdog off /dev/watchdog", Watchdog{},
+		{
+			"watchdog off /dev/watchdog",
+			Watchdog{},
 			"use watchdog off without a device, or give at most one device after preferred or required, " +
-				"as in watchdog required /dev/watchdog"},
-		{"watchdog required /dev/watchdog 10", Watchdog{},
+				"as in watchdog required /dev/watchdog",
+		},
+		{
+			"watchdog required /dev/watchdog 10",
+			Watchdog{},
 			"use watchdog off without a device, or give at most one device after preferred or required, " +
-				"as in watchdog required /dev/watchdog"},
+				"as in watchdog required /dev/watchdog",
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.line, func(t *testing.T) {

@@ -260,28 +260,40 @@ func TestWhatRunsHasNoError(t *testing.T) {
 			"{\nfd00::7 nodad\n}"), "remedy: remove the option\n"},
 		"a fault that cannot occur": {fmt.Sprintf(instance, "unicast_fault_no_peer\nunicast_peer {\n10.0.0.2\n}"), ""},
 		"one that can":              {fmt.Sprintf(instance, "unicast_fault_no_peer"), "unicast_fault_no_peer has no effect"},
-		"several keywords of one feature": {"global_defs {\nenable_snmp_vrrp\nenable_traps\nsnmp_socket x\n}\n",
-			"enable_snmp_vrrp, enable_traps, snmp_socket have no effect"},
-		"a tunnel in place of a method": {fmt.Sprintf(server, "lvs_method GRE"),
-			"remedy: use TUN type gre\n"},
+		"several keywords of one feature": {
+			"global_defs {\nenable_snmp_vrrp\nenable_traps\nsnmp_socket x\n}\n",
+			"enable_snmp_vrrp, enable_traps, snmp_socket have no effect",
+		},
+		"a tunnel in place of a method": {
+			fmt.Sprintf(server, "lvs_method GRE"),
+			"remedy: use TUN type gre\n",
+		},
 		"a flag with a 1": {fmt.Sprintf(instance, "nopreempt 1"), ""},
-		"an interface in place of all": {fmt.Sprintf(instance, "garp_extra_if eth1 100"),
-			`garp_extra_if "eth1" is not a number: it is ignored`},
-		"a weight that counts for no server": {strings.Replace(fmt.Sprintf(server, ""), "lb_algo", "weight 0\nlb_algo", 1),
-			"weight 0 is not between 1 and"},
+		"an interface in place of all": {
+			fmt.Sprintf(instance, "garp_extra_if eth1 100"),
+			`garp_extra_if "eth1" is not a number: it is ignored`,
+		},
+		"a weight that counts for no server": {
+			strings.Replace(fmt.Sprintf(server, ""), "lb_algo", "weight 0\nlb_algo", 1),
+			"weight 0 is not between 1 and",
+		},
 		"a peer with a prefix length": {fmt.Sprintf(instance, "unicast_peer {\n10.0.0.2/24\n}"), ""},
 		"interfaces that come later": {"global_defs {\ndynamic_interfaces\nenable_script_security\n}\n" +
 			fmt.Sprintf(instance, "preempt"), ""},
-		"an instance of scripts": {"vrrp_instance V {\ninterface eth0\nvirtual_router_id 5\nnotify_master /bin/true\n}\n",
-			""},
+		"an instance of scripts": {
+			"vrrp_instance V {\ninterface eth0\nvirtual_router_id 5\nnotify_master /bin/true\n}\n",
+			"",
+		},
 		"a mark of both families": {"virtual_server fwmark 80 {\nlb_kind DR\nreal_server 10.0.0.4 80 " +
 			"{\n}\n}\nvirtual_server fwmark 80 {\nlb_kind DR\nip_family inet6\nreal_server fd00::4 80 {\n}\n}\n", ""},
 		"a usual word for another":      {fmt.Sprintf(instance, "notify_primary /bin/true"), `did you mean "notify_master"?`},
 		"a keyword of the block around": {fmt.Sprintf(server, "TCP_CHECK {\nweight 1\n}"), "remedy: it belongs in real_server\n"},
 		"one of the block around that":  {fmt.Sprintf(server, "persistence_timeout 60"), "remedy: it belongs in virtual_server\n"},
 		"a keyword of another checker":  {fmt.Sprintf(server, "TCP_CHECK {\nnb_get_retry 3\n}"), `did you mean "retry"?`},
-		"a keyword that only has a home where nothing has an effect": {fmt.Sprintf(instance, "garp_interval 1"),
-			"remedy: use vrrp_garp_interval in global_defs\n"},
+		"a keyword that only has a home where nothing has an effect": {
+			fmt.Sprintf(instance, "garp_interval 1"),
+			"remedy: use vrrp_garp_interval in global_defs\n",
+		},
 		"an equals sign": {
 			fmt.Sprintf(instance, "priority = 150"),
 			"remove the equals sign: priority 150",

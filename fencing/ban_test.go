@@ -32,9 +32,15 @@ func TestBan(t *testing.T) {
 			[]look{{0, there, ""}, {time.Hour, there, ""}, {time.Hour + 1, held, "the clear_after delay has passed"}},
 		},
 		{"nobody else is there", Permission, after, []look{{0, there, ""}, {time.Second, alone, "no other node is available"}}},
-		{"nobody takes it", Permission, after,
-			[]look{{0, there, ""}, {2 * time.Second, quiet, ""}, {7 * time.Second, quiet, ""},
-				{8 * time.Second, quiet, "nobody has taken the VIP for 6.0 s"}}},
+		{
+			"nobody takes it", Permission, after,
+			[]look{
+				{0, there, ""},
+				{2 * time.Second, quiet, ""},
+				{7 * time.Second, quiet, ""},
+				{8 * time.Second, quiet, "nobody has taken the VIP for 6.0 s"},
+			},
+		},
 		{"a holder that goes again", Permission, after, []look{{0, quiet, ""}, {5 * time.Second, held, ""}, {7 * time.Second, quiet, ""}, {12 * time.Second, quiet, ""}, {13 * time.Second, quiet, "nobody has taken"}}},
 		{"manual", Permission, 0, []look{{0, alone, ""}, {time.Hour, alone, ""}}},
 		{"an operator's word", Operator, after, []look{{0, alone, ""}, {time.Hour, alone, ""}}},

@@ -52,7 +52,8 @@ func TestAnswers(t *testing.T) {
 		{"chunks with another", chunked, virtual.URL{Digest: pageDigest}, "digest " + helloDigest},
 		{"nothing", "", virtual.URL{}, "the connection was closed before a complete HTTP response header arrived"},
 		{
-			"half a header", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n", virtual.URL{},
+			"half a header", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n",
+			virtual.URL{},
 			"the connection was closed before a complete HTTP response header arrived",
 		},
 		{"no HTTP", "220 mail.example.org ESMTP\r\n", virtual.URL{}, "malformed HTTP"},
@@ -60,11 +61,13 @@ func TestAnswers(t *testing.T) {
 		{"half a body", "HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\nhello", virtual.URL{Digest: helloDigest}, ", not " + helloDigest},
 		{"continue", "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\n\r\n", virtual.URL{}, ""},
 		{
-			"continue for ever", strings.Repeat("HTTP/1.1 103 Early Hints\r\n\r\n", 100), virtual.URL{},
+			"continue for ever", strings.Repeat("HTTP/1.1 103 Early Hints\r\n\r\n", 100),
+			virtual.URL{},
 			"the server sent 8 interim (1xx) responses, but no final response",
 		},
 		{
-			"endless header", "HTTP/1.1 200 OK\r\nA: " + strings.Repeat("a", maxHeader) + "\r\n\r\n", virtual.URL{},
+			"endless header", "HTTP/1.1 200 OK\r\nA: " + strings.Repeat("a", maxHeader) + "\r\n\r\n",
+			virtual.URL{},
 			"the HTTP response header is longer than",
 		},
 		{

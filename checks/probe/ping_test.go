@@ -30,7 +30,8 @@ func TestPing(t *testing.T) {
 				{"IPv6", virtual.Checker{Target: netip.MustParseAddrPort("[2001:db8::1]:0")}, ""},
 				{"bindto", virtual.Checker{Bind: netip.MustParseAddrPort("10.0.0.2:0")}, ""},
 				{
-					"an address of another host", virtual.Checker{Bind: netip.MustParseAddrPort("10.0.0.3:0")},
+					"an address of another host",
+					virtual.Checker{Bind: netip.MustParseAddrPort("10.0.0.3:0")},
 					"cannot use bindto 10.0.0.3: cannot assign requested address",
 				},
 				{"an address on a link", virtual.Checker{Target: netip.MustParseAddrPort("[fe80::2%d0]:0")}, ""},

@@ -160,7 +160,9 @@ func TestSMTPBrokenServers(t *testing.T) {
 		{"short replies without text", []string{"220\r\n", "250\r\n", "221\n"}, false, time.Minute, ""},
 		{"silence", nil, false, shortly, "greeting: no answer in time instead of 220"},
 		{
-			"half a line and silence", []string{"220 mai"}, false, shortly,
+			"half a line and silence",
+			[]string{"220 mai"},
+			false, shortly,
 			`greeting: got the incomplete line "220 mai" (no answer in time) instead of 220`,
 		},
 		{"half a reply and silence", []string{"220-one\r\n"}, false, shortly, "greeting: no answer in time instead of 220"},
@@ -179,7 +181,9 @@ func TestSMTPBrokenServers(t *testing.T) {
 		},
 		{"another protocol", []string{"SSH-2.0-x\r\n"}, false, time.Minute, `greeting: got "SSH-2.0-x" (not an SMTP reply) instead of 220`},
 		{
-			"control characters", []string{"220\x1b[2J\r\n"}, false, time.Minute,
+			"control characters",
+			[]string{"220\x1b[2J\r\n"},
+			false, time.Minute,
 			`greeting: got "220\x1b[2J" (not an SMTP reply) instead of 220`,
 		},
 	} {

@@ -53,7 +53,8 @@ func TestTCP(t *testing.T) {
 		{"open by IPv6", virtual.Checker{Target: open6}, ""},
 		{"shut", virtual.Checker{Target: shut}, "cannot connect to " + shut.String() + ": connection refused"},
 		{
-			"no such interface", virtual.Checker{Target: open, Iface: "nosuch0"},
+			"no such interface",
+			virtual.Checker{Target: open, Iface: "nosuch0"},
 			"cannot connect to " + open.String() + ": cannot use bind_if nosuch0: ",
 		},
 		{"address of another host", virtual.Checker{Target: open, Bind: netip.MustParseAddrPort("192.0.2.1:0")}, "cannot assign requested address"},

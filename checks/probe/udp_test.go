@@ -43,11 +43,15 @@ func TestUDP(t *testing.T) {
 		{"an empty reply", virtual.UDPCheck{MaxReply: 255, RequireReply: true}, say(""), time.Minute, ""},
 		{"as long as can be", virtual.UDPCheck{MaxReply: 5, RequireReply: true}, say("12345"), time.Minute, ""},
 		{
-			"too long", virtual.UDPCheck{MaxReply: 5, RequireReply: true}, say("123456"), time.Minute,
+			"too long",
+			virtual.UDPCheck{MaxReply: 5, RequireReply: true},
+			say("123456"), time.Minute,
 			"the reply is longer than the maximum of 5 bytes",
 		},
 		{
-			"too short", virtual.UDPCheck{MinReply: 3, MaxReply: 5, RequireReply: true}, say("12"), time.Minute,
+			"too short",
+			virtual.UDPCheck{MinReply: 3, MaxReply: 5, RequireReply: true},
+			say("12"), time.Minute,
 			"the reply is 2 bytes long, but must be at least 3",
 		},
 		{"the reply", virtual.UDPCheck{MaxReply: 255, RequireReply: true, Reply: []byte("pong"), Mask: ones}, say("pong"), time.Minute, ""},

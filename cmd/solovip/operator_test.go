@@ -115,7 +115,8 @@ func TestQuestionsBeforeAMovePrintTheRanking(t *testing.T) {
 		{"standby on", []status.Candidate{well, away}, "standby off'.\n"},
 		{"standby on", []status.Candidate{sick, away}, unserved},
 		{
-			"standby on", []status.Candidate{away},
+			"standby on",
+			[]status.Candidate{away},
 			"NO other node is ready to take over VI_1, so its VIPs may go DOWN (lb04: it is unreachable).",
 		},
 	} {

@@ -161,14 +161,22 @@ func TestFindings(t *testing.T) {
 		want     []string
 	}{
 		{"clean", "a { b\n}\n# \u201cx\u201d\u00a0", nil},
-		{"missing brace",
-			"a {\n b {\n c\n }\n", []string{`1:1 warning: } is missing: the block "a" is still open at the end of the file (line 4)`}},
-		{"extra brace",
+		{
+			"missing brace",
+			"a {\n b {\n c\n }\n",
+			[]string{`1:1 warning: } is missing: the block "a" is still open at the end of the file (line 4)`},
+		},
+		{
+			"extra brace",
 			"a x {\n}\n\n}",
-			[]string{`4:1 warning: there is one } too many: the previous block ("a x", line 1) was already closed on line 2`}},
-		{"missing braces",
-			"a {\n b {\n c {\n", []string{`1:1 warning: 3 closing braces are missing: ` +
-				`the nested blocks from "a" down to "c" (line 3) are still open at the end of the file (line 3)`}},
+			[]string{`4:1 warning: there is one } too many: the previous block ("a x", line 1) was already closed on line 2`},
+		},
+		{
+			"missing braces",
+			"a {\n b {\n c {\n",
+			[]string{`1:1 warning: 3 closing braces are missing: ` +
+				`the nested blocks from "a" down to "c" (line 3) are still open at the end of the file (line 3)`},
+		},
 		{"in a strict block", "s {\n}\n}\ns {\n", []string{
 			`3:1 error: there is one } too many: the previous block ("s", line 1) was already closed on line 2`,
 			`4:1 error: } is missing: the block "s" is still open at the end of the file (line 4)`,
@@ -195,61 +203,97 @@ func TestFindings(t *testing.T) {
 			[]string{"4:4 warning: keepalived would drop the text after the multi-line definition $A"},
 		},
 		{"NUL", "a\x00b", []string{"1:1 error: this line contains a NUL byte: keepalived drops the text after that byte"}},
-		{"long line",
-			"a " + strings.Repeat("x", 1022), []string{"1:1 error: this line of 1024 bytes is too long: " +
-				"keepalived reads everything after byte 1023 as a separate line"}},
+		{
+			"long line",
+			"a " + strings.Repeat("x", 1022),
+			[]string{"1:1 error: this line of 1024 bytes is too long: " +
+				"keepalived reads everything after byte 1023 as a separate line"},
+		},
 		{"long line that is split beside a brace", "a" + strings.Repeat(" ", 1100) + "{ b\n\t}" + strings.Repeat("\t", 1100) + "c\n" + strings.Repeat(" ", 9000) + "d # }", nil},
-		{"long line that is split between words",
-			"a" + strings.Repeat(" ", 1100) + "b", []string{"1:1 error: this line of 1102 bytes is too long: " +
-				"keepalived reads everything after byte 1023 as a separate line"}},
-		{"long line that is split in a word", strings.Repeat(" ", 1020) + "10.0.0.1",
-			[]string{"1:1 error: this line of 1028 bytes is too long: keepalived reads everything after byte 1023 as a separate line"}},
-		{"long line that is split in quotes",
-			`a "{` + strings.Repeat(" ", 1100) + `b"`, []string{"1:1 error: this line of 1106 bytes is too long: " +
-				"keepalived reads everything after byte 1023 as a separate line"}},
-		{"long definition",
-			"$A={" + strings.Repeat(" ", 1100) + "b", []string{"1:1 error: this line of 1105 bytes is too long: " +
-				"keepalived reads everything after byte 1023 as a separate line"}},
+		{
+			"long line that is split between words",
+			"a" + strings.Repeat(" ", 1100) + "b",
+			[]string{"1:1 error: this line of 1102 bytes is too long: " +
+				"keepalived reads everything after byte 1023 as a separate line"},
+		},
+		{
+			"long line that is split in a word", strings.Repeat(" ", 1020) + "10.0.0.1",
+			[]string{"1:1 error: this line of 1028 bytes is too long: keepalived reads everything after byte 1023 as a separate line"},
+		},
+		{
+			"long line that is split in quotes",
+			`a "{` + strings.Repeat(" ", 1100) + `b"`,
+			[]string{"1:1 error: this line of 1106 bytes is too long: " +
+				"keepalived reads everything after byte 1023 as a separate line"},
+		},
+		{
+			"long definition",
+			"$A={" + strings.Repeat(" ", 1100) + "b",
+			[]string{"1:1 error: this line of 1105 bytes is too long: " +
+				"keepalived reads everything after byte 1023 as a separate line"},
+		},
 		{"long or damaged comments", "a # " + strings.Repeat("x", 10000) + "\nb # \x00\nc \x00\nd " + strings.Repeat(" ", 1100) + "\n# " + strings.Repeat("x", 1100) + "}", nil},
-		{"long comment with a brace",
-			"a {\n# " + strings.Repeat("x", 1100) + "}\n}", []string{"2:1 error: this comment contains a brace after byte 1023, " +
-				"where keepalived splits the line: keepalived reads it as a real brace"}},
+		{
+			"long comment with a brace",
+			"a {\n# " + strings.Repeat("x", 1100) + "}\n}",
+			[]string{"2:1 error: this comment contains a brace after byte 1023, " +
+				"where keepalived splits the line: keepalived reads it as a real brace"},
+		},
 		{"random", "a ${_RANDOM 7 3}", []string{"1:3 error: the range in ${_RANDOM 7 3} is not valid"}},
 		{"environment", "a ${_ENV NOPE}", []string{`1:3 error: environment variable "NOPE" is not set`}},
 		{"sequence", "~SEQ(i,1,0,6) a", []string{"1:1 error: ~SEQ: cannot count in steps of 0 from 1 to 6: keepalived drops the line"}},
-		{"sequence, wrong way",
-			"~SEQ(i,1,-1,3) a", []string{"1:1 error: ~SEQ: cannot count in steps of -1 from 1 to 3: keepalived drops the line"}},
-		{"sequence, not closed",
-			"~SEQ(i,1,2 a", []string{"1:1 error: ~SEQ needs its arguments between ( and ): keepalived drops the line"}},
+		{
+			"sequence, wrong way",
+			"~SEQ(i,1,-1,3) a",
+			[]string{"1:1 error: ~SEQ: cannot count in steps of -1 from 1 to 3: keepalived drops the line"},
+		},
+		{
+			"sequence, not closed",
+			"~SEQ(i,1,2 a",
+			[]string{"1:1 error: ~SEQ needs its arguments between ( and ): keepalived drops the line"},
+		},
 		{"sequence, no number", "~SEQ(i,1.5,2) a", []string{`1:1 error: ~SEQ: "1.5" is not a whole number: keepalived drops the line`}},
 		{"sequence, negative", "~SEQx(i,-1,1) a", []string{"1:1 error: ~SEQ: hexadecimal values cannot be negative: keepalived drops the line"}},
 		{"list without values", "~LST(i) a", []string{"1:1 error: ~LST: the list has no values: keepalived drops the line"}},
-		{"list, too many",
-			"~LST({i,j},{a,b,c}) x", []string{"1:1 error: ~LST: there are more values (3) than names (2): keepalived drops the line"}},
+		{
+			"list, too many",
+			"~LST({i,j},{a,b,c}) x",
+			[]string{"1:1 error: ~LST: there are more values (3) than names (2): keepalived drops the line"},
+		},
 		{
 			"list with blanks", "~LST(i,a b) x",
 			[]string{`1:1 error: ~LST: a value must not contain spaces, quotes or braces: "a b": keepalived drops the line`},
 		},
-		{"endless sequence",
+		{
+			"endless sequence",
 			"~SEQ(i,1,2000000000) a",
 			[]string{"1:1 error: the configuration has more than 5000 lines after expansion of ~SEQ, ~LST, $NAME and include: " +
-				"the rest is not read"}},
-		{"no-break spaces",
-			"a\u00a0b\n\u00a0c # \u00a0\n", []string{"1:2 error: a no-break space (U+00A0) appears 2 times in this file, " +
-				"first here: keepalived does not treat it as a space, so words run together"}},
+				"the rest is not read"},
+		},
+		{
+			"no-break spaces",
+			"a\u00a0b\n\u00a0c # \u00a0\n",
+			[]string{"1:2 error: a no-break space (U+00A0) appears 2 times in this file, " +
+				"first here: keepalived does not treat it as a space, so words run together"},
+		},
 		{"without a statement", "\ufeff# a\n\u00a0\n\uff03 b", nil},
-		{"byte order mark",
-			"\ufeffa", []string{"1:1 error: a byte order mark (U+FEFF) appears once in this file: " +
-				"keepalived reads it as part of the adjacent word"}},
+		{
+			"byte order mark",
+			"\ufeffa",
+			[]string{"1:1 error: a byte order mark (U+FEFF) appears once in this file: " +
+				"keepalived reads it as part of the adjacent word"},
+		},
 		{"typographic quotes", "a \u201cb c\u201d", []string{
 			"1:3 error: a typographic quote (U+201C) appears 2 times in this file, first here: " +
 				"keepalived does not treat it as a quote, so " +
 				"the text is split at its spaces",
 		}},
 		{"typographic in plain quotes", "a \"\u201cb\u201d\"", nil},
-		{"fullwidth brace",
+		{
+			"fullwidth brace",
 			"a \uff5b\nb\n}",
-			[]string{`1:3 error: a fullwidth brace (U+FF5B) appears once in this file: keepalived does not treat it as a "{"`}},
+			[]string{`1:3 error: a fullwidth brace (U+FF5B) appears once in this file: keepalived does not treat it as a "{"`},
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -32,8 +32,10 @@ func TestAsPeopleSaveAndNest(t *testing.T) {
 		"a space in Latin-1":       {"a\xa01\n", "[a][1]", "no-break space in Latin-1"},
 		"a definition that begins": {two + "$B=\\\n$A \\\nc\n$B\n", "[a] [b] [c]", ""},
 		"~SEQ in a definition":     {"$A=\\\na${I} \\\nb${I}\n$B=~SEQ(I,2) $A\n$B\n", "[a1] [b1] [a2] [b2]", ""},
-		"too many lines": {strings.Repeat("\n", defaultMaxLines+1), "",
-			"error: cannot open /etc/k/k.conf: the configuration files add up to more than 2097152 lines"},
+		"too many lines": {
+			strings.Repeat("\n", defaultMaxLines+1), "",
+			"error: cannot open /etc/k/k.conf: the configuration files add up to more than 2097152 lines",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tree, report := parse(c.text)
@@ -56,12 +58,18 @@ func TestIncludesLoseNothingInSilence(t *testing.T) {
 		want, finding string
 	}{
 		"too many": {many, false, "", "error: cannot include d/999.conf: the configuration consists of more than 4096 files"},
-		"too large": {one(strings.Repeat("a", maxTotalBytes), 0o644), false, "",
-			"error: cannot include d/a.conf: the configuration files add up to more than 64 MiB"},
-		"executable": {one("a", 0o645), false, "[a]",
-			"warning: include d/a.conf: the file is executable, so keepalived would skip it, but solovip reads it"},
-		"executable, skips": {one("a", 0o744), true, "",
-			"warning: include d/a.conf: this file is skipped, as in keepalived, because it is executable"},
+		"too large": {
+			one(strings.Repeat("a", maxTotalBytes), 0o644), false, "",
+			"error: cannot include d/a.conf: the configuration files add up to more than 64 MiB",
+		},
+		"executable": {
+			one("a", 0o645), false, "[a]",
+			"warning: include d/a.conf: the file is executable, so keepalived would skip it, but solovip reads it",
+		},
+		"executable, skips": {
+			one("a", 0o744), true, "",
+			"warning: include d/a.conf: this file is skipped, as in keepalived, because it is executable",
+		},
 		"not regular, skips": {one("a", fs.ModeNamedPipe), true, "", "it is not a regular file"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -267,8 +267,10 @@ func TestAStartThatFails(t *testing.T) {
 			return Config{Start: Command{Args: []string{"/nowhere/httpd"}}}
 		}, "no such file"},
 		{"exit status", func(*place) Config { return Config{Start: sh("exit 7")} }, "exit status 7"},
-		{"its own words", func(*place) Config { return Config{Start: sh("echo no such site; exit 1")} },
-			"(exit status 1), after printing \u201cno such site"},
+		{
+			"its own words", func(*place) Config { return Config{Start: sh("echo no such site; exit 1")} },
+			"(exit status 1), after printing \u201cno such site",
+		},
 		{"port in use", func(*place) Config {
 			return Config{Start: sh("echo '12:30:00 bind() to 0.0.0.0:%s failed (98: Address already in use)'; echo giving up; exit 1", port)}
 		}, fmt.Sprintf(" (process %d), so its start command has failed (exit status 1), after printing \u201c12:30:00 bind() to 0.0.0.0:%s",

@@ -74,17 +74,25 @@ func hostFaults() []kind {
 		{"reboot-holder", "the holder reboots cleanly", shut("n1") + lasts + "power-on n1"},
 		{"reboot-backup", "the backup reboots cleanly", shut("n2") + lasts + "power-on n2"},
 		{"reboot-witness", "the witness (or the object store) reboots cleanly", shut("w1") + lasts + "power-on w1"},
-		{"reboot-backup-witness", "the backup reboots cleanly, and the witness does so a second later",
-			shut("n2") + "hold 1s; " + shut("w1") + lasts + boot},
-		{"reboot-witness-backup", "the witness reboots cleanly, and the backup does so a second later",
-			shut("w1") + "hold 1s; " + shut("n2") + lasts + boot},
+		{
+			"reboot-backup-witness", "the backup reboots cleanly, and the witness does so a second later",
+			shut("n2") + "hold 1s; " + shut("w1") + lasts + boot,
+		},
+		{
+			"reboot-witness-backup", "the witness reboots cleanly, and the backup does so a second later",
+			shut("w1") + "hold 1s; " + shut("n2") + lasts + boot,
+		},
 		{"reboot-both-at-once", "the backup and the witness reboot cleanly at the same time", shut("n2", "w1") + lasts + boot},
-		{"reboot-witness-holder", "the witness reboots cleanly, and the holder does so a second later",
-			shut("w1") + "hold 1s; " + shut("n1") + lasts + "power-on w1; power-on n1"},
+		{
+			"reboot-witness-holder", "the witness reboots cleanly, and the holder does so a second later",
+			shut("w1") + "hold 1s; " + shut("n1") + lasts + "power-on w1; power-on n1",
+		},
 		{"power-holder", "the holder loses power", "power-off n1" + lasts + "power-on n1"},
 		{"power-backup-witness", "the backup and the witness lose power", "power-off n2; power-off w1" + lasts + boot},
-		{"power-holder-witness", "the holder and the witness lose power",
-			"power-off n1; power-off w1" + lasts + "power-on w1; power-on n1"},
+		{
+			"power-holder-witness", "the holder and the witness lose power",
+			"power-off n1; power-off w1" + lasts + "power-on w1; power-on n1",
+		},
 		{"pause-holder", "the holder is paused while its clock keeps running", "freeze n1; mute n1" + lasts + "unmute n1; thaw n1"},
 		{"pause-holder-short", "the holder is paused for 2.5 s", "freeze n1; mute n1; hold 2.5s; unmute n1; thaw n1"},
 		{"disks-stall", "disk writes hang on all three hosts", stall + lasts + mend},
@@ -104,10 +112,14 @@ func networkFaults() []kind {
 		{"router-away", "the default router is unreachable", "mute r1" + lasts + "unmute r1"},
 		{"blips", "the switch forwards nothing for 2.5 s, twice", "switch-off; hold 2.5s; switch-on; hold 10s; switch-off; hold 2.5s; switch-on"},
 		{"loss", "30 % of the packets between the members are lost", "drop n2 30% of ip with n1; drop w1 30% of ip" + lasts + "allow n2; allow w1"},
-		{"slow-witness", "a round trip to the witness (or the object store) takes 0.6 s",
-			"slow-link w1 600ms" + lasts + "mend-link w1"},
-		{"slow-witness-power", "a round trip to the witness (or the object store) takes 0.6 s, and the holder loses power",
-			"slow-link w1 600ms" + holderDies + "mend-link w1"},
+		{
+			"slow-witness", "a round trip to the witness (or the object store) takes 0.6 s",
+			"slow-link w1 600ms" + lasts + "mend-link w1",
+		},
+		{
+			"slow-witness-power", "a round trip to the witness (or the object store) takes 0.6 s, and the holder loses power",
+			"slow-link w1 600ms" + holderDies + "mend-link w1",
+		},
 		{"adverts-dropped", "the backup's firewall drops adverts", "drop n2 vrrp in" + lasts + "allow n2"},
 	}
 }

@@ -138,8 +138,10 @@ func TestStepsReadAsSentences(t *testing.T) {
 		{Step{Do: EndService, Host: "n1"}, "kill the service on n1"},
 		{Step{Do: Freeze, Host: "n1"}, "freeze every daemon process on n1"},
 		{Step{Do: Cut, Host: "n1", Peer: "n2"}, "cut the connection between n1 and n2 at the switch"},
-		{Step{Do: Await, Event: Alone, Host: "n2", For: time.Second},
-			"wait until n2 is the only node that answers for the VIP (for 1s without a break)"},
+		{
+			Step{Do: Await, Event: Alone, Host: "n2", For: time.Second},
+			"wait until n2 is the only node that answers for the VIP (for 1s without a break)",
+		},
 	}
 	for _, tt := range tests {
 		if got := tt.step.String(); got != tt.want {

@@ -66,8 +66,10 @@ func TestSimBackupWithAFailedCheck(t *testing.T) {
 		line, stop string
 	}{
 		{-20, health.Degraded, "NOT ready: on n2 script check is down (-20)", "because on n2 script check is down (-20)"},
-		{20, health.Degraded, "NOT ready: on n2 script check is down (its weight of +20",
-			"because on n2 script check is down (its weight of +20"},
+		{
+			20, health.Degraded, "NOT ready: on n2 script check is down (its weight of +20",
+			"because on n2 script check is down (its weight of +20",
+		},
 	} {
 		eachWeighted(t, permitting, c.weight, func(s stage, n1, n2 *sim.Host) {
 			n2.Script(false)

@@ -114,8 +114,11 @@ func TestJudge(t *testing.T) {
 		}), Expect{}, "two nodes held the VIP for 21 ms"},
 		{"a demonstration that fails to split", powerOff(), Expect{TwoAtLeast: ms, TwoAtMost: time.Hour}, "at least 1 ms"},
 		{"an outage that is expected", powerOff(), Expect{NobodyAtLeast: 2800 * ms}, ""},
-		{"an outage that is expected and does not come", powerOff(), Expect{NobodyAtLeast: 2900 * ms},
-			"the VIP was unanswered for 2839 ms in total, but at least 2900 ms"},
+		{
+			"an outage that is expected and does not come", powerOff(),
+			Expect{NobodyAtLeast: 2900 * ms},
+			"the VIP was unanswered for 2839 ms in total, but at least 2900 ms",
+		},
 		{"one gap too long", powerOff(), Expect{Gap: 2800 * ms}, "2839 ms without a break"},
 		{"two gaps, each short enough", with(func(h *History) {
 			h.Gaps = append(h.Gaps, Gap{ARP, 4000 * ms, 4100 * ms})
@@ -236,13 +239,22 @@ func TestJudgeOfTwoVIPs(t *testing.T) {
 		want    []string
 	}{
 		{"as it should be", crosswise(), Expect{Holder: "n2", Others: []Expect{{Stays: true, Holder: "n2"}}}, nil},
-		{"the other one has two holders", split, Expect{},
-			[]string{"VI_2: two nodes held the VIP for 11 ms, but at most 0 ms was expected"}},
-		{"the other one has the wrong holder", crosswise(), Expect{Others: []Expect{{Holder: "n1"}}},
-			[]string{"VI_2: the final holder is n2, but the scenario expects n1"}},
+		{
+			"the other one has two holders", split,
+			Expect{},
+			[]string{"VI_2: two nodes held the VIP for 11 ms, but at most 0 ms was expected"},
+		},
+		{
+			"the other one has the wrong holder", crosswise(),
+			Expect{Others: []Expect{{Holder: "n1"}}},
+			[]string{"VI_2: the final holder is n2, but the scenario expects n1"},
+		},
 		// From 100 to 999 ms n1 has one VIP and n2 the other.
-		{"a group in two places", crosswise(), Expect{Whole: true},
-			[]string{"the addresses of the sync group were spread over two nodes for 900 ms, but at most 0 ms was expected"}},
+		{
+			"a group in two places", crosswise(),
+			Expect{Whole: true},
+			[]string{"the addresses of the sync group were spread over two nodes for 900 ms, but at most 0 ms was expected"},
+		},
 	}
 	for _, tt := range tests {
 		if diff := cmp.Diff(tt.want, Judge(tt.history, tt.expect).Failures); diff != "" {
@@ -296,8 +308,10 @@ func TestJudgeTellsOfEachVIP(t *testing.T) {
 	h := powerOff()
 	h.Marks = append(h.Marks, Mark{At: 5000 * ms, Kind: Missed, Text: "waited in vain"})
 	h.Others = []History{{Name: "VI_2", Spans: h.Spans}}
-	want := []string{"waited in vain", "the final holder is n2, but the scenario expects n1",
-		"VI_2: the final holder is n2, but the scenario expects n1"}
+	want := []string{
+		"waited in vain", "the final holder is n2, but the scenario expects n1",
+		"VI_2: the final holder is n2, but the scenario expects n1",
+	}
 	if diff := cmp.Diff(want, Judge(h, Expect{Holder: "n1", Others: []Expect{{Holder: "n1"}}}).Failures); diff != "" {
 		t.Error(diff)
 	}

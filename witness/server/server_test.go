@@ -398,7 +398,9 @@ func TestListeners(t *testing.T) {
 		{"the own one of three", []string{"https://10.0.0.11:2379", "https://10.0.0.13:2379", "https://10.0.0.12:2379"}, "https://10.0.0.13:2379", ""},
 		{"two of its addresses", []string{"https://10.0.0.13:2379", "https://[fd00::13]:2379"}, "https://10.0.0.13:2379 https://[fd00::13]:2379", ""},
 		{
-			"none", []string{"https://10.0.0.14:2379"}, "",
+			"none",
+			[]string{"https://10.0.0.14:2379"},
+			"",
 			"none of the endpoints https://10.0.0.14:2379 uses an address of this host (127.0.0.1 ::ffff:10.0.0.13 fd00::13)",
 		},
 		{"a name", []string{"https://w1.example:2379"}, "", "none of the endpoints"},

@@ -122,7 +122,8 @@ func TestWhichClusterIsRefused(t *testing.T) {
 	}{
 		{"there already", InitOptions{Cluster: "main", Nodes: free}, "already the witness of the cluster main"},
 		{
-			"a file is there", InitOptions{Cluster: "broken", Nodes: free},
+			"a file is there",
+			InitOptions{Cluster: "broken", Nodes: free},
 			"already exists, but the witness is not serving the cluster in that file",
 		},
 		{"another mode", InitOptions{Cluster: "edge", Nodes: free, Quorum: true}, "leave out --quorum"},
