@@ -108,10 +108,10 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 		// failed when it last held the claim (ServiceFailed) and have now failed here twice in a row.
 		bothKeepFailing := !proven && failure.Next.Has(readiness.ServiceFailed)
 		f.delayTurn(now, bothKeepFailing || r.FailedInOutage(failure.Next))
-		r.outage.giveUp(failure.Next.Name)
+		r.outage.giveUp(failure.Next.Name) // this node has had its try in this outage, and the next node is offered one
 		f.stayOut = now.Add(afterService)
-		r.trial.fail(now, failure.Why)
-		r.GaveWay()
+		r.trial.fail(now, failure.Why) // marks the services as broken here, which allows at most one more failback
+		r.GaveWay()                    // if this keeps happening, the node has to stay healthy for longer before a failback
 	}
 }
 
@@ -122,8 +122,9 @@ func (f *failures) delayFailback(now time.Time) {
 	f.nextFailback = now.Add(f.failbackDelay)
 }
 
-// delayRescue lengthens the wait before this node tries to rescue the claim, after it has failed again. A holder whose weighted check
-// fails may still serve some clients, and each failed rescue would interrupt them.
+// delayRescue lengthens the wait before this node tries to rescue the claim, after it has failed again. A holder whose weighted check fails
+// may still serve some clients, and each failed rescue would interrupt them. So the wait grows quickly: 30 s, 2 minutes, 8 minutes and so
+// on, up to an hour (trialAfter).
 func (f *failures) delayRescue(now time.Time) {
 	f.rescueLength = min(max(4*f.rescueLength, afterService), trialAfter)
 	f.nextRescue = now.Add(f.rescueLength)
@@ -192,6 +193,6 @@ func (r *Record) Resume() {
 	r.failures = failures{}
 	r.outage.failedHere = false
 	r.trial.forgetFailures()
-	r.AllowVIPTry()
-	r.fitness.forget()
+	r.AllowVIPTry()    // VIPs that did not answer on this node may be tried here again
+	r.fitness.forget() // drops the extra wait for having handed the claim over repeatedly
 }

@@ -24,14 +24,15 @@ func (r *Record) SetHandedOver(active bool) { r.handover = handover{active: acti
 // HandedOver reports whether an operator's choice of another holder is still active.
 func (r *Record) HandedOver() bool { return r.handover.active }
 
-// ReviewHandover cancels the operator's choice if the holder has since become worse compared with this node: a check has begun to fail
+// ReviewHandover cancels the operator's choice if the holder has since become worse compared with this node: a tracker has begun to fail
 // only on the holder, or has recovered only here. The first call records the differences that the operator has accepted.
 //
-// For example, an operator hands the claim from n1 to n2 while a minor check fails on n2. The claim stays there. Later n2's nginx check
-// fails too. The operator did not choose that, so n1 may take the claim back. Checks are compared by name, because otherwise a minor
-// check that fails on n1 would hide the fatal one on n2.
+// For example, an operator hands the claim from n1 to n2 while a minor tracker fails on n2. The claim stays there. Later the tracker for
+// nginx fails on n2 too. The operator did not choose that, so n1 may take the claim back. Trackers are compared by name, and not only by
+// their effect on the priority, because a minor tracker that fails on n1 would otherwise hide the fatal one on n2.
 func (r *Record) ReviewHandover(self, holder readiness.Node) {
 	h := &r.handover
+	// Lowering returns the names of a node's failing trackers, and Lowered reports whether there is any.
 	downHere := self.Lowering()
 	onlyThere := slices.DeleteFunc(holder.Lowering(), func(name string) bool { return slices.Contains(downHere, name) })
 	isNew := func(name string) bool { return !slices.Contains(h.accepted, name) }

@@ -40,8 +40,9 @@ type outage struct {
 	holders    []string // all holders in this outage, including the node on which the services last ran
 	failedHere bool     // this node has given the claim up during this outage
 	longCuts   int      // how many holders in this outage have used up the limit of a long start
-	// offeredTo has the nodes to which this node has given the claim up in that time, and that have not reported a failure of the services
-	// since. If the claim comes back, such a node could not take it, for example because it cannot add the VIP.
+	// offeredTo has the nodes to which this node has left the claim during this outage, and that have not reported a failure of the
+	// services since. If the claim comes back here, such a node was unable to take it, for example because it cannot add the VIP. That node
+	// then counts as having had its try, or the long start would never come.
 	offeredTo []string
 
 	shortRuns int // how many runs in a row have ended before steadyRun
@@ -97,9 +98,9 @@ func (r *Record) endOutage() {
 	o.failedHere = false
 	o.longCuts = 0
 	o.offeredTo = nil
-	// The services work on the holder, so their next failure there is a new outage. This node then deserves a try, however often it has
-	// failed before, and owedTry lets it ask for the claim without its usual wait. That is not so if the holder is still failing in another
-	// way, such as a weighted check, in which case holderFailure.since is set.
+	// The services work on the holder, so their next failure there is a new outage. A node whose own services have failed earlier then
+	// deserves another try, and owedTry lets it ask for the claim without its usual wait. No try is owed while the holder is still failing
+	// in another way, such as a weighted check. holderFailure.since is set in that case.
 	if r.holderFailure.since.IsZero() && r.failures.last.Cause == Service {
 		r.failures.owedTry = true
 	}
@@ -148,6 +149,7 @@ func (r *Record) failedEverywhere(peers readiness.Ranking) bool {
 	return r.outage.failedHere && !slices.ContainsFunc(peers.Nodes, deservesTry)
 }
 
+// longLimit returns the current limit of a long start, which doubles with each cut. mostCuts only prevents an overflow.
 func (o *outage) longLimit() time.Duration { return longStart << min(o.longCuts, mostCuts) }
 
 // giveUp notes that the services have failed here, and that this node leaves the claim to the next one.

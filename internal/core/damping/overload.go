@@ -38,10 +38,10 @@ type overload struct {
 	failed        bool      // the holder's check has failed since it got the claim, or since it was last stable
 	stableAt      time.Time // when the holder's checks will have passed for long enough; zero if they are not passing
 
-	futile int      // moves in a row that the failure has followed
-	tried  []string // the nodes on which the check has failed during those moves
-	stay   time.Duration
-	until  time.Time
+	futile int           // moves in a row that the failure has followed
+	tried  []string      // the nodes on which the check has failed during those moves
+	stay   time.Duration // the length of the latest stay
+	until  time.Time     // when that stay ends
 
 	patience time.Duration // how long a stay goes on without a sign that the holder serves clients
 }
@@ -56,7 +56,8 @@ func (r *Record) WatchLoad(now time.Time, ranking readiness.Ranking, checkTime t
 		return
 	}
 	settled := loadFollows + checkTime
-	// The former holder has had no clients for a while, so they were not the cause.
+	// If the previous holder's check still fails when its clients have had time to leave (settled), then their load was not the cause. The
+	// count of futile moves starts again in that case, and also once the current holder is stable.
 	_, former := o.pair(ranking)
 	failsWhenIdle := o.leftOnFailure && former.Has(readiness.HealthFails) && now.Sub(o.arrived) > settled
 	if o.isStable(now) || failsWhenIdle {
@@ -111,12 +112,15 @@ func (o *overload) countFutileMove(now time.Time, ranking readiness.Ranking, che
 	if o.futile >= futileMoves && untried.Name == "" {
 		o.stay = backoff.Double(o.stay, stayAtLeast, stayAtMost)
 		o.until = now.Add(o.stay)
+		// The signs that the holder serves clients come from runs of the health check, so a slow check needs more patience.
 		o.patience = max(o.stay/patienceDivisor, 2*checkTime)
 	}
 }
 
-// moveTo starts tracking a new holder, and keeps the count of futile moves. A failback can end a holding before the load has reached
-// that node. Such a holding proves nothing, so the new holder is compared with the node before it.
+// moveTo starts tracking a new holder, and keeps the count of futile moves.
+//
+// Suppose that the claim leaves n1 because the check fails there, and that n3, which has a higher priority, takes it from n2 before the
+// load has reached n2. That short holding proves nothing, so n3 is compared with n1 instead of n2.
 func (o *overload) moveTo(now time.Time, holder string) {
 	next := overload{
 		holder: holder, former: o.holder, arrived: now, leftOnFailure: o.failed, futile: o.futile, tried: o.tried,
@@ -145,6 +149,7 @@ func (r *Record) protectClients(now, served time.Time) Wait {
 func (r *Record) Overload(now time.Time) Wait {
 	o := &r.overload
 	until := o.until
+	// The stay ends early if the holder's checks will have passed for long enough before then.
 	if o.isStable(until) {
 		until = o.stableAt
 	}

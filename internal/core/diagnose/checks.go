@@ -33,6 +33,7 @@ func (n *Node) futileChecks() (all problems) {
 		own := int(f.Priority)
 		theirs := int(f.BackupPriority)
 		about := subject{member: n.Name, claim: h.Name, about: f.Checks}
+		// The last detail is how much further the holder's priority would have to drop to be below the backup's.
 		all.add(row, about, strconv.Itoa(own), f.Backup, strconv.Itoa(theirs), strconv.Itoa(own-theirs+1))
 	}
 	return all

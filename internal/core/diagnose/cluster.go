@@ -9,14 +9,15 @@ import (
 )
 
 // This file puts together the verdict that `solovip status` shows for the whole cluster. It runs the rules in the other files of this
-// package, and then hides the problems that are only consequences of others, so that the operator sees the cause first. A claim is a
-// resource group: VIPs and services that move together. A vacancy is a claim without a holder, and a spare is a node that could take it
-// over. In a mode that "permits", a node needs permission from the witness or from a majority to hold a claim. To "demote" a problem is to
-// mark it as a mere consequence.
+// package. It then "demotes" the problems that are only consequences of others: they are marked as secondary, so that the operator sees the
+// cause first.
+//
+// A claim is a resource group: VIPs and services that move together. A vacancy is a claim without a holder.
 
 // Observed returns the problems that this node sees between itself and other members, such as lost adverts or different configurations. The
 // others may be unable to see them, so the caller puts them into this node's reports.
 func Observed(n *Node) []health.Problem {
+	// With true, vacancies covers only the claims that no other active node has configured. Cluster adds the remaining ones.
 	return slices.Concat(n.vacancies(true, nil), n.otherModes(), n.lostQuorum(), n.ignoredBlock(), n.outsiders(), n.lostPaths(),
 		n.differentClaims(), n.differentTimings(), n.warmUp(), n.partingVote(), n.futileChecks(), n.missingChecks())
 }
@@ -27,6 +28,7 @@ func Observed(n *Node) []health.Problem {
 func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 	own.Problems = slices.Concat(Local(n), Observed(n))
 	heard := append([]status.Heard{{Report: own.Sorted(), Fresh: true}}, n.Heard()...)
+	// Meet collects the problems in all reports, and adds those that show only in a comparison, such as two holders of one claim.
 	all := slices.Concat(status.Meet(heard), n.unsafeModes(), n.forcedHolds(), n.membership(), n.witnessFailures())
 	all = append(all, n.vacancies(false, all)...)
 	unplugged := n.alone() && slices.ContainsFunc(n.Claims, hasLinkDown)
@@ -35,11 +37,11 @@ func Cluster(n *Node, own arbiter.Report) (j status.Judgement) {
 		all = slices.DeleteFunc(all, func(p health.Problem) bool { return p.Kind == health.Witness })
 	case n.Unlisted: // the members do not talk to this node, so it cannot tell who is missing
 	default:
-		all = append(all, n.absentees(all)...)
-		all = n.mergeWitness(all)
-		all = n.withSpares(all)
+		all = append(all, n.absentees(all)...) // unreachable members that no problem explains yet
+		all = n.mergeWitness(all)              // one problem instead of two for a witness that is off
+		all = n.withSpares(all)                // claims that no node would take over
 	}
-	j.Judge(all, n.whyOK())
+	j.Judge(all, n.whyOK()) // ranks the problems, and takes the verdict from the worst one
 	n.demoteIsolation(j.Problems)
 	n.demoteMovedWitness(j.Problems)
 	demoteDifferences(j.Problems)
@@ -53,7 +55,7 @@ func (n *Node) whyOK() string {
 		return "protected against split brain; the witness and all nodes are reachable"
 	case n.Bucket != nil:
 		return "protected against split brain; the object-store bucket can vote, and both nodes are reachable"
-	case !n.Mode.Permits(): // a node with a claim would have been reported as unsafe in this mode
+	case !n.Mode.Permits(): // this mode does not prevent split brain, so a node with a claim would have been reported as unsafe
 		return "this node has no vrrp_instance, so it holds no VIP"
 	}
 	return "protected against split brain; all voters are reachable"

@@ -12,8 +12,9 @@ import (
 
 // The mesh is the encrypted network over which members exchange reports. When a member is missing from it, the status can only say
 // "unreachable". But dropped packets and the local set-up often show why: an outdated key, a changed address, or an unfinished `solovip
-// join`. This file replaces the general text with that cause and its remedy. A vacancy is a resource group without a holder, and to demote
-// a problem is to mark it as a mere consequence. To "blame" something is to name it as that cause.
+// join`. The blame functions in this file replace the general text with such a cause and its remedy.
+//
+// A vacancy is a resource group without a holder. To demote a problem is to mark it as a mere consequence of another one.
 
 // Contacts is what a node or a witness knows about its connections in the mesh, including the packets that it has dropped. Anybody on the
 // link can forge or replay such packets, so they only change the wording of a problem, and never the verdict.
@@ -133,6 +134,8 @@ func (c Contacts) blameOwnAddress(all problems) {
 	if i < 0 {
 		return
 	}
+	// If the host still has the address that the members know, the operator only has to put it into the cluster block. Otherwise the
+	// members have to be told the new address.
 	all[i].Next = excluded.remedy(finishMove).of(subject{}, c.MovedTo.String()).Next
 	if c.LacksMovedTo {
 		cause := addressChanged.of(subject{}, c.MovedTo.String(), c.Address.String(), c.Self)

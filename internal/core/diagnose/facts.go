@@ -14,9 +14,8 @@ import (
 // This file defines the input of the diagnosis: a snapshot of what one node knows, which package node fills in. The rules in the other
 // files turn it into problems with remedies.
 //
-// A claim is a resource group: VIPs and services that move together. Its holder is the node that has it. Members exchange reports over the
-// mesh. The witness is a member that only arbitrates, and its "store" is its etcd. A fenced node has given up its claims, and takes none
-// until that is cleared. Guarded services are those that solovip starts and stops.
+// A claim is a resource group: VIPs and services that move together. Its holder is the node that has it. The members of the cluster
+// exchange reports over a network called the mesh.
 
 // Node is what a node knows at one instant. An empty string or a nil pointer means that there is no such thing.
 type Node struct {
@@ -66,7 +65,8 @@ func (n *Node) Heard() (all []status.Heard) {
 	return all
 }
 
-// Witness is the state of the witness's store, in mode lease.
+// Witness is the state of the witness's store, in mode lease. The witness is a member that only arbitrates, and its store is the etcd from
+// which nodes get their leases.
 type Witness struct {
 	Silent       bool
 	Cause        contact.Cause // why the last request has failed
@@ -102,10 +102,10 @@ type Claim struct {
 	Rival     string            // with Conflicts: the member that sends adverts of a higher priority
 	Services  Services
 	Discarded *vrrp.Discarded // why the holder's adverts are not accepted
-	Fencing   *fencing.Record
-	Rescuable bool // with Fencing: only `solovip take` would help
-	Manual    bool // with Fencing: only an operator can clear it
-	CutOff    bool // with Fencing: nobody could give this node permission
+	Fencing   *fencing.Record // set while this node is fenced: it has had to give the claim up, and may not take it until that is cleared
+	Rescuable bool            // with Fencing: only `solovip take` would help
+	Manual    bool            // with Fencing: only an operator can clear it
+	CutOff    bool            // with Fencing: nobody could give this node permission
 	Health    []FailedHealth
 	Instances []Instance // those with a fault or a failing check
 }
@@ -115,7 +115,8 @@ func (c Claim) Healthy() bool {
 	return len(c.Conflicts)+len(c.Instances)+len(c.Health) == 0 && c.Services.Problem == Row{} && c.Discarded == nil && c.Fencing == nil
 }
 
-// Services is what is wrong with the guarded services of a claim. The zero value is nothing.
+// Services is what is wrong with the guarded services of a claim, which are those that solovip starts and stops. The zero value means that
+// nothing is wrong.
 type Services struct {
 	Problem       Row
 	Names, Detail string   // {1} and {2} of the row

@@ -99,6 +99,7 @@ func (h Host) Problems() []health.Problem {
 	if h.NewerRecord != nil {
 		all.add(newerRecord, subject{about: "witness"}, h.NewerRecord.Error())
 	}
+	// h.problems is the method of the embedded Gaps, and reports what the host cannot serve although no instance is in FAULT.
 	all = slices.Concat(all, h.signatures(), h.problems(), h.scripts())
 	for _, w := range h.Warnings {
 		all.add(serviceWarns, subject{claim: w.Claim, about: w.Guard}, w.Text, w.Remedy)
@@ -168,6 +169,7 @@ func (h Host) Judge(node string, j status.Judgement) status.Judgement {
 		own[i].Member = node
 	}
 	if lostAddress || lostRoute {
+		// own[0] is the lost address or route: Problems lists a lost address first, and a lost route was inserted above.
 		own[0].Level = min(max(own[0].Level, j.Verdict), health.Down)
 		j.Problems = slices.Concat(own[:1], j.Problems)
 		own = own[1:]

@@ -66,7 +66,7 @@ func (t instanceTally) addClaim(all *problems, c *Claim) {
 func (t instanceTally) add(all *problems, claim string, cause instanceCause) {
 	last, known := t.last[cause]
 	switch {
-	case known && last.claim == claim:
+	case known && last.claim == claim: // another instance of this claim has the same cause, and was already counted
 	case len(*all) < maxLocal:
 		t.last[cause] = lastSeen{claim, len(*all)}
 		*all = append(*all, t.problem(claim, cause))

@@ -10,9 +10,10 @@ import (
 )
 
 // This file finds the problems that a node has by itself, whatever the other members do, and picks a remedy for each. The node sends them
-// to the others in its reports. A claim is a resource group: VIPs and services that move together. A node is fenced when it has had to give
-// a claim up, for example on losing its permission, and takes nothing until that is cleared. The texts are in table.go. The rehearsal is
-// the node's periodic test of whether it could take over, and the ledger is its history of fencings.
+// to the others in its reports. The texts are in table.go.
+//
+// A claim is a resource group: VIPs and services that move together. A node is fenced when it has had to give a claim up, for example on
+// losing its permission, and takes nothing until that is cleared.
 
 // maxLocal is roughly how many problems Local returns at most. A thousand claims could otherwise make a report too large to send.
 const maxLocal = 64
@@ -24,13 +25,14 @@ func Local(n *Node) []health.Problem {
 		all.add(standby, subject{})
 	}
 	f := n.Rehearsal
-	// Link says that the test has found a dead network port, which also hurts the clients of the claims that are held here.
+	// The rehearsal is the node's periodic test of whether it could take over. Link says that the test has found a dead network port, which
+	// also hurts the clients of the claims that are held here.
 	if f.Link {
 		all.add(linkDead, subject{}, f.Why, f.Next)
 	} else if f.Why != "" {
 		all.add(rehearsalFails, subject{}, f.Why, f.Next)
 	}
-	if n.LedgerError != "" {
+	if n.LedgerError != "" { // the ledger is the node's history of fencings
 		all.add(ledgerFails, subject{}, n.LedgerError)
 	}
 	w := n.Watchdog

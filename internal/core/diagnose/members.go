@@ -28,8 +28,9 @@ func (n *Node) unsafeModes() (all problems) {
 	return all
 }
 
-// abstention returns the peer's own problems about the members, if its configuration sets a mode without permission. A peer that reports
-// one knows that it disagrees with the cluster, and takes no VIP, so it is no danger.
+// abstention returns the problems with the list of members that a peer reports about itself, if the peer is configured for a mode without
+// permission. Such a peer could normally take a VIP unasked. But if it reports such a problem, it knows that it disagrees with the cluster
+// and takes no VIP, so it is no danger.
 func (p Peer) abstention() (all problems) {
 	if p.Report.Mode.Permits() {
 		return nil

@@ -29,12 +29,15 @@ func (n *Node) demoteIsolation(all problems) {
 	if !n.alone() || !slices.ContainsFunc(all, isVacancy) {
 		return
 	}
+	// A fencing ends with the isolation if the node has finished releasing (Done), is fenced because nobody could give it permission
+	// (CutOff), and needs no operator to clear it (Manual).
 	endsWithContact := map[string]bool{} // by claim
 	for _, c := range n.Claims {
 		endsWithContact[c.Name] = c.Fencing != nil && c.Fencing.Result == fencing.Done && c.CutOff && !c.Manual
 	}
 	demote(all, func(p health.Problem) bool {
-		silent := p.MayBeOff && !n.peer(p.Member).Report.Leaving // a member that was shut down cleanly has a remedy of its own
+		// MayBeOff marks a member that shows no sign of life. One that was shut down cleanly (Leaving) has a remedy of its own.
+		silent := p.MayBeOff && !n.peer(p.Member).Report.Leaving
 		fenced := p.Kind == health.Fenced && p.Member == n.Name && endsWithContact[p.Claim]
 		return silent || fenced
 	})
@@ -50,8 +53,9 @@ func demoteDifferences(all problems) {
 	}
 }
 
-// demoteMovedWitness handles a witness with a new address, whose certificate is still for the old one. Nodes learn its address from its
-// etcd, which they now refuse, so its absence from the mesh is only a consequence.
+// demoteMovedWitness handles a witness with a new address, whose certificate is still for the old one. Nodes learn the witness's address
+// from its etcd, but refuse to connect there because of the certificate. blockedWitness reports that cause, so the problem that the witness
+// is unreachable is only a consequence.
 func (n *Node) demoteMovedWitness(all problems) {
 	if n.Witness.Cause != contact.WrongName {
 		return

@@ -21,12 +21,13 @@ func (h Host) signatures() (all problems) {
 		r := signatureDiffers
 		dropped := true
 		switch s.Flaw {
+		// The nodes are configured differently for signing, for example with different keys. The defaults above apply.
 		case vrrp.FlawUnsigned, vrrp.FlawSigned, vrrp.FlawAlgorithm, vrrp.FlawStranger, vrrp.FlawUnknownKey, vrrp.FlawWrongKey:
-		case vrrp.FlawAhead, vrrp.FlawBehind:
+		case vrrp.FlawAhead, vrrp.FlawBehind: // the timestamp is too far from this host's clock
 			r = clockDiffers
 		case vrrp.FlawRepeated:
 			r = clockDiffers.remedy(compareClocks + "; if the clock of {about} was set back, run on this node: solovip reload")
-		case vrrp.FlawGains, vrrp.FlawLoses:
+		case vrrp.FlawGains, vrrp.FlawLoses: // the clocks are drifting apart, but the adverts are still accepted
 			r = clockDrifts
 			dropped = false
 		}

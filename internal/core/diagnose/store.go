@@ -15,7 +15,7 @@ const (
 	correctEndpoints = "correct the endpoints setting in the witness block, then: systemctl restart solovip"
 )
 
-// The problems of a witness's store that gives no leases. {1} is the witness.
+// The problems of a witness's store that gives no leases. {1} is the witness, and {2} the port of its etcd.
 //
 //nolint:gochecknoglobals // a table
 var (

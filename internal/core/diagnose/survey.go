@@ -33,7 +33,7 @@ func Survey(all []status.Heard) (status.Judgement, *status.Failover) {
 
 // failoverOf forecasts what would happen if the claim's holder lost power. It returns nil if the reports are not enough to tell.
 func failoverOf(all []status.Heard, claim string, ranking readiness.Ranking) *status.Failover {
-	failover := &status.Failover{Claim: claim, InMS: -1, CheckedMS: -1}
+	failover := &status.Failover{Claim: claim, InMS: -1, CheckedMS: -1} // -1 means that the time is not known
 	if ranking.Holder().Name == "" {
 		failover.Why = "no holder of " + claim + " is known"
 		return failover
@@ -54,7 +54,9 @@ func failoverOf(all []status.Heard, claim string, ranking readiness.Ranking) *st
 	failover.Ready = true
 	failover.InMS = taker.Report.FailoverMS
 	rehearsal := taker.Report.Rehearsal
-	if rehearsal.At != 0 { // the next node regularly tests whether it could take over, and this is the age of that test
+	// The next node regularly rehearses a takeover, and CheckedMS is the age of that test. Clock and At are both on that node's clock, so
+	// their difference is the age when the report was made. AgeMS adds the time since the report arrived.
+	if rehearsal.At != 0 {
 		failover.CheckedMS = max(0, taker.Report.Clock-rehearsal.At) + taker.AgeMS
 		failover.Unchecked = rehearsal.Unchecked
 	}

@@ -41,7 +41,8 @@ const (
 	vipFails       = "{5}requests from {4} to the VIP {1} fail ({2}). "
 )
 
-// The problems of health URLs. {1} is what was asked, {2} the error, {3} the port, and {4} the node that has asked.
+// The problems of health URLs. {1} is what was asked, {2} the error, and {3} the port. In the rows about a VIP, {4} is the node that has
+// asked, and {5} is an opening clause that may be empty. In healthFollowsVIP, {4} is how much longer the holder keeps the VIP.
 //
 //nolint:gochecknoglobals // a table
 var (

@@ -16,10 +16,11 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// This file reports problems with the third party that gives a node permission to hold VIPs: the witness, or an object-store bucket. A node
-// reaches the witness in two ways. Leases come from its etcd (the "store"), and its reports arrive over the mesh, as those of all members
-// do. Comparing the two tells a host that is off from a blocked port. The texts are in table.go. A "parting vote" is one that a node leaves
-// to its peer at a clean shutdown, and that stays valid for a few minutes.
+// This file reports problems with the third party that gives a node permission to hold VIPs: the witness, or an object-store bucket. The
+// texts are in table.go.
+//
+// A node reaches the witness in two ways. Leases come from its etcd (the "store"), and its reports arrive over the mesh, the network that
+// connects all members. Comparing the two tells a host that is off from a blocked port.
 
 // blockedWitness reports a store that gives this node no leases although its host is up, as shown by the witness's reports or by an
 // explicit refusal. The problem goes into this node's reports, because the other members would otherwise take it for a working backup.
@@ -31,7 +32,7 @@ func (n *Node) blockedWitness() problems {
 	if !silent || migrating {
 		return nil
 	}
-	witnesses := n.Peers[len(n.nodes()):]
+	witnesses := n.Peers[len(n.nodes()):] // Peers lists the nodes first, and then the witnesses
 	heard := slices.IndexFunc(witnesses, Peer.active)
 	// storeRefusals has the errors which prove that a server has answered, such as a certificate that is refused.
 	_, answers := storeRefusals[n.Witness.Cause]
@@ -110,7 +111,8 @@ func (n *Node) warmUp() (all problems) {
 	return all
 }
 
-// partingVote reports that this node holds only by the vote that its peer left at a clean shutdown. The VIPs go down when that expires.
+// partingVote reports that this node holds only by a parting vote. Its peer left that vote at a clean shutdown, and it stays valid for a
+// few minutes. The VIPs go down when it expires.
 func (n *Node) partingVote() (all problems) {
 	p := n.Parting
 	if p.Node != "" {
@@ -152,6 +154,6 @@ func (n *Node) storeOutlivesMesh(now, answered time.Time) bool {
 	}
 	const margin = time.Second // a host that dies does not send its last report and its last answer at one instant
 	member := n.Peers[i]
-	// AgeMS is the age of the witness's last report.
+	// AgeMS is the age of the witness's last report, so this asks whether the store's last answer came more than margin after that report.
 	return member.neverHeard() || member.AgeMS > (now.Sub(answered)+margin).Milliseconds()
 }

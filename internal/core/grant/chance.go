@@ -45,8 +45,10 @@ func (w Window) notBefore(other Window) Window {
 // ReportEvery is how often a node reports its state to the mesh, even if nothing has changed.
 const ReportEvery = 200 * time.Millisecond
 
-// ByBucket adjusts a window of mode quorum for a pair with a bucket. There the backup first has to miss its peer for SilentAfter, counted
-// from the peer's last report, and then to wait at the bucket for Wait. The time that the store needs for three answers is not included.
+// ByBucket adjusts a window of mode quorum for a pair with a bucket. There the backup takes over in two stages. First it has to hear
+// nothing from the holder for SilentAfter. Then it writes to the bucket, and has to see no write of the holder there for Wait. The silence
+// counts from the holder's last report, which may be up to ReportEvery before the fault, so the takeover can come that much sooner. The
+// time that the store needs for three answers is not included.
 func (w Window) ByBucket() Window {
 	wait := bucket.SilentAfter + bucket.Wait
 	return w.notBefore(Window{wait - ReportEvery, wait})

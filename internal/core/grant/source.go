@@ -8,10 +8,11 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// This file defines what a source of permission, such as the witness's lease or the members' votes, has to implement. A claim is a resource
-// group: VIPs and services that move together. To "take" a claim is to become its holder, and a "holding" lasts from then until the
-// release. Each new holding gets a higher number, its fencing token, by which storage can reject a previous holder. The mesh is the network
-// over which the members exchange reports, and a step is the handling of one event by the node.
+// This file defines what a source of permission, such as the witness's lease or the members' votes, has to implement. A node needs such a
+// permission to hold a claim, which is a resource group: VIPs and services that move together.
+//
+// To "take" a claim is to become its holder, and a "holding" lasts from then until the release. Each new holding gets a higher number, its
+// fencing token, by which storage can reject a previous holder.
 //
 // For example, n2 wants a claim whose holder has died. It calls Obtain until Grant shows a permission, and then Take to get the token.
 // While it holds the claim, it calls Renew before the permission expires. After it has removed the VIPs and stopped the services, it calls
@@ -34,7 +35,7 @@ type Source interface {
 
 // Runner is the work of a source that concerns no single claim.
 type Runner interface {
-	// Update processes the last event. It is called in each step, before the claims are evaluated.
+	// Update processes the last event. The node calls it for each event that it handles, before it evaluates the claims.
 	Update(now time.Time)
 	// Send sends the requests that are due. It is called after the claims were evaluated.
 	Send(now time.Time)
@@ -45,7 +46,7 @@ type Runner interface {
 // State is the condition of a source's external store, such as etcd or a bucket. A source without one returns the zero State.
 type State struct {
 	Name   string       // as operators know it
-	Member bool         // it runs on a member of the mesh, and is lost with it
+	Member bool         // the store runs on a member of the cluster, so it is lost if that member fails
 	Store  uint64       // identifies the store, so that nodes can tell whether they use the same one
 	Out    bool         // it has failed
 	Event  status.Event // what the history notes when Out changes; zero if nothing is known yet

@@ -30,14 +30,15 @@ func (l *losses) observe(now time.Time, failure Failure) {
 	l.missed = failure.Cause == Unanswered
 }
 
-// LosesRequests reports whether a backup's check of a VIP counts as failed only because of timeouts, while the VIP has answered
-// recently. That suggests packet loss between the two nodes, and not an outage. It is always false on the holder itself (m.Of.Own), whose
-// requests cross no network.
+// LosesRequests reports whether a backup's check of a VIP counts as failed only because of timeouts, while the VIP had answered shortly
+// before the latest result (m.At). That suggests packet loss between the two nodes, and not an outage. It is always false on the holder
+// itself (m.Of.Own), whose requests cross no network.
 func (m *Monitor) LosesRequests() bool {
 	if !m.TriesVIP() || m.Of.Own || !m.State.Failed() || m.Failure.Cause != Unanswered || m.losses.answered.IsZero() {
 		return false
 	}
 	silence := briefSilence
+	// If the VIP's last answer came soon after an earlier gap, the path was already losing requests before this silence began.
 	if m.losses.answered.Sub(m.losses.resumed) < lossySilence {
 		silence = lossySilence
 	}

@@ -42,14 +42,15 @@ type Monitor struct {
 	// traffic stops too, the fault may be in the link between the two nodes, and not in the VIP.
 	Adjacent bool
 
-	Dead      bool      // the current series of failures includes one that load cannot explain
+	Dead      bool      // the current series of failures includes one that load cannot explain, such as a refused connection
 	Served    time.Time // when a run last passed, or found that the service serves clients all the same
 	flappedAt time.Time // when errors and good answers last came in turn
 
-	// These fields let the backups' results overrule a holder's failed request to its own VIP, which never crosses the network.
-	answersBackup bool
-	lastServed    time.Time
-	misleads      bool // the request has failed at a time when a backup was served
+	// A holder's request to its own VIP never crosses the network, so it can fail while clients are served. These fields let the backups'
+	// results overrule such a failure. Compare sets them.
+	answersBackup bool      // the VIP currently answers a backup
+	lastServed    time.Time // when it last answered one while the holder's own check was not passing
+	misleads      bool      // the holder's request kept failing while a backup was served, so it is not trusted
 
 	losses losses // on a backup, this tells packet loss from an outage of the VIP
 
@@ -76,7 +77,7 @@ func (m *Monitor) observe(now time.Time, failure Failure) {
 	}
 	firstFailure := cmp.Or(m.FailingSince, now)
 	m.FailingSince = time.Time{}
-	m.classifyFailure(now, failure)
+	m.classifyFailure(now, failure) // updates Dead and Served; it needs the state from before this result
 	switch {
 	case failure == Failure{}:
 		m.pass()

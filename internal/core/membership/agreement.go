@@ -33,18 +33,18 @@ type Agreement struct {
 	outlast     time.Duration // a value of State.Outlast, the wait for a slower node, that is certain to be on disk
 
 	file      arbiter.Members // what the configuration says now
-	fileStale bool            // it differs from the agreed list, and nobody has edited it
-	rejection Rejection
-	wanted    []wantedChange
+	fileStale bool            // the file differs from the agreed list, and nobody has edited it
+	rejection Rejection       // why the last edit of the file is not followed
+	wanted    []wantedChange  // the changes that an operator has asked for, oldest first
 	proposed  arbiter.Members // the last list that the others were asked for
-	delay     Delay
+	delay     Delay           // why those changes have to wait
 
 	contacts  map[string]contact // by member
-	conflict  conflict
-	fetchedAt time.Time // when a member was last asked for its newer list
+	conflict  conflict           // a member that uses a different list of the same epoch
+	fetchedAt time.Time          // when a member was last asked for its newer list
 
-	unsent  []unsentAnswer
-	attempt attempt
+	unsent  []unsentAnswer // Paxos answers that may be sent only once the draft is on disk
+	attempt attempt        // the Paxos round that this member is running as the proposer
 }
 
 // New returns the Agreement of the member self, with the list in its configuration file and the state on its disk. If the file was
@@ -52,7 +52,8 @@ type Agreement struct {
 func New(self string, file arbiter.Members, disk State) *Agreement {
 	a := &Agreement{self: self, mode: file.Mode, disk: disk, draft: disk, contacts: map[string]contact{}}
 	// A file that has lost a member while the daemon was off may be an old copy from a backup. Treating that as an edit would remove a
-	// healthy node. disk.File is the list that the file had in the last run, and disk.Members is the agreed one.
+	// healthy node. So the file is recorded as already seen, and FileChanged then finds no edit. disk.File is the list that the file had in
+	// the last run, and disk.Members is the agreed one.
 	mayBeOldCopy := len(file.List) < len(disk.File.List) && !file.Same(disk.Members)
 	if mayBeOldCopy {
 		a.draft.File = file
@@ -168,11 +169,14 @@ func (a *Agreement) resetEpoch() uint64 {
 	self, _ := a.file.Member(a.self)
 	ip := self.Address.As16()
 	host := uint64(ip[14])<<8 | uint64(ip[15]) // hosts of one network differ in the last bytes
+	// The epoch is rounded down to a multiple of resetGap, so it takes two gaps to be sure of skipping a whole one. For example, epoch 7 on
+	// the host 10.0.0.12 becomes 2012.
 	return (a.draft.Members.Epoch/resetGap+2)*resetGap + host%resetGap
 }
 
-// droppedBy returns State.Dropped for the next list: the other members that it lacks, with those that were dropped before. They stay in the
-// mesh, so that one which returns learns of its removal instead of holding by its old list.
+// droppedBy returns State.Dropped for the next list: the other members that the list lacks, and those that were dropped before. They stay
+// in the mesh, the network over which members exchange reports. A dropped member that returns then learns of its removal, instead of
+// holding by its old list.
 func (a *Agreement) droppedBy(next arbiter.Members) (dropped []arbiter.Member) {
 	for _, m := range slices.Concat(a.draft.Members.List, a.draft.Dropped) {
 		// The mesh can have each name and each address only once.

@@ -142,6 +142,7 @@ func (a *Agreement) LosesMajority(now time.Time, from, to arbiter.Members) (miss
 	for _, m := range to.List {
 		c := a.contacts[m.Name]
 		// A member whose reports have lately arrived only through another member (the relay) is cut off if the change removes that one.
+		// c.direct is when its last report came without a relay.
 		onlyRelayed := m.Name != a.self && c.relay != "" && now.Sub(c.direct) > FreshFor
 		switch {
 		case cannotVote(m):
@@ -151,7 +152,8 @@ func (a *Agreement) LosesMajority(now time.Time, from, to arbiter.Members) (miss
 		}
 	}
 	majorityLeft := 2*len(missing) < len(to.List)
-	// A new member cannot vote yet. Without this exception a single node could never become two.
+	// A new member cannot vote yet, so a list that grows from one member to two would never have a majority. An addition is therefore
+	// allowed whenever all current members can vote.
 	healthyAndGrowing := len(to.List) > len(from.List) && !slices.ContainsFunc(from.List, cannotVote)
 	return missing, !majorityLeft && !healthyAndGrowing
 }
@@ -164,7 +166,9 @@ func (a *Agreement) canVote(now time.Time, m arbiter.Member) bool {
 	// Contacts go by name. They say nothing about a new machine that takes over the name.
 	listed := slices.Contains(a.disk.Members.List, m)
 	c := a.contacts[m.Name]
-	// After a start a member abstains until the votes of its previous run have expired.
+	// After a start, a member abstains until the votes of its previous run have expired. This member does not know when that start was, so
+	// it counts from c.since, the time since which that member's reports have arrived without a gap. a.wait and c.wait are how long a vote
+	// lasts by the timing here and there.
 	warmedUp := now.Sub(c.since) >= max(a.wait, c.wait)
 	return listed && a.Reachable(now, m.Name) && c.diskWorks && warmedUp
 }

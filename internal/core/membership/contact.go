@@ -84,8 +84,9 @@ func (a *Agreement) NoteList(now time.Time, p PeerList) (fetch bool) {
 		return false
 	}
 	c := a.contacts[p.Member]
-	// Until now that member may have used the old list, and voted for the removed node. So the wait for that node begins again. removedAt
-	// is the last time at which a removed node may have got permission, and is zero if no node was removed.
+	// A member that has not reported this list yet may have used the old one until now, and may have voted for a removed node. That node
+	// could then still hold its VIPs, so the wait for its permission to expire begins again. removedAt is the last time at which a removed
+	// node may have got permission, and is zero if no node was removed.
 	mayHaveVotedForRemoved := a.mode == arbiter.ModeQuorum && !c.sameList && !a.removedAt.IsZero()
 	if mayHaveVotedForRemoved {
 		a.removedAt = now
@@ -107,9 +108,9 @@ func (a *Agreement) NoteList(now time.Time, p PeerList) (fetch bool) {
 	return fetch
 }
 
-// finishFounding ends the founding phase of a new cluster once all members have confirmed the list, either to this member or to p. A
-// majority would not be enough: two new nodes whose files list themselves and one existing node could then hold VIPs beside the cluster
-// that they were meant to join.
+// finishFounding ends the founding phase of a new cluster once all members have confirmed the list. p uses the same list, so it is enough
+// that p is no longer founding: all members have then confirmed the list to p. A majority would not be enough: two new nodes whose files
+// list themselves and one existing node could then hold VIPs beside the cluster that they were meant to join.
 func (a *Agreement) finishFounding(now time.Time, p PeerList) {
 	confirmed := !p.Founding || len(a.Unconfirmed(now)) == 0
 	if a.draft.Founding && confirmed {

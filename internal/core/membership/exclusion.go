@@ -28,8 +28,8 @@ func (a *Agreement) Exclusion() Exclusion {
 	// A conflict is another member that uses a different list of the same epoch. Epoch 0 is a list that comes straight from a file.
 	conflicting := a.conflict.member != ""
 	agreed := list.Epoch > 0
-	// A newly installed member takes nothing until all others have confirmed its list. So a mistake in its file is harmless, and must not
-	// stop a cluster that is running. Such a member is "founding". If this member is still founding too, nothing shows which of the two
+	// A newly installed member is "founding": it takes nothing until all others have confirmed its list. So a mistake in a newcomer's file
+	// is harmless, and must not stop a cluster that is running. But if this member is still founding too, nothing shows which of the two
 	// files is right.
 	harmlessNewcomer := a.conflict.founding && !a.disk.Founding
 	switch {
@@ -60,7 +60,7 @@ func (a *Agreement) Replaced() bool {
 // Refusal is why this member refuses a request.
 type Refusal uint8
 
-// The refusals. The first four are about any request, and the others about a proposal for the next list.
+// The refusals. Those up to OtherList apply to any request, and the others only to a proposal for the next list.
 const (
 	NotRefused  Refusal = iota
 	OtherMode           // this member runs in another mode than the members have agreed on

@@ -39,6 +39,7 @@ func (a *Agreement) MayPropose(now time.Time) bool {
 
 // Prepare begins an attempt, with a number above all known ones. It returns the request for all members, including this one.
 func (a *Agreement) Prepare(now time.Time, id uint64) arbiter.Request {
+	// a.disk.Next is the highest proposal that this member has itself promised to honour.
 	number := max(a.disk.Next.Number, a.attempt.highest) + 1
 	a.attempt = attempt{began: now, proposal: arbiter.Proposal{Number: number, By: a.self, ID: id}}
 	return a.beginPhase(id)
@@ -66,7 +67,7 @@ func (a *Agreement) beginPhase(id uint64) arbiter.Request {
 // call Accept with the returned list.
 func (a *Agreement) Answered(now time.Time, answer arbiter.Answer) (list arbiter.Members, prepared bool) {
 	if answer.Members != nil {
-		a.Learn(*answer.Members) // a newer list ends the attempt
+		a.Learn(*answer.Members) // Learn adopts the sender's list if it is newer, which also ends the attempt
 	}
 	if !a.belongsToPhase(answer) {
 		return list, false
@@ -107,7 +108,8 @@ func (a *Agreement) belongsToPhase(answer arbiter.Answer) bool {
 	return current && answer.Proposal != nil && isMember(a.disk.Members, answer.From)
 }
 
-// Due returns when a write or an attempt can begin next; zero if no timer is needed. wanted is the result of PlanNext.
+// Due returns when this member can next repeat a write or begin an attempt, or the zero time if no timer is needed. wanted says that
+// PlanNext has found a change to propose.
 func (a *Agreement) Due(now time.Time, wanted bool) time.Time {
 	switch {
 	// A write to the disk has failed, and is repeated then.
@@ -116,7 +118,7 @@ func (a *Agreement) Due(now time.Time, wanted bool) time.Time {
 	case !wanted:
 		return time.Time{}
 	case !a.PreviousExpired(now):
-		return a.ExpiryOfPrevious()
+		return a.ExpiryOfPrevious() // no attempt may begin while votes under the previous list still count
 	case a.attempt.request != 0:
 		return a.attempt.began.Add(attemptFor)
 	}

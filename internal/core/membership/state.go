@@ -17,7 +17,8 @@ type State struct {
 	Settled  bool            `json:"settled"`  // nobody can act by the previous list any more
 	Members  arbiter.Members `json:"members"`  // the list that the member uses
 	File     arbiter.Members `json:"file"`     // what its configuration said last
-	// Founding: in mode quorum, the member started with the list in its file, and has not heard all members on it yet.
+	// Founding says that the member has started in mode quorum with the list in its file, and that not all members have confirmed that list
+	// yet. It takes no VIP until they have.
 	Founding bool `json:"founding,omitzero"`
 	// Outlast is how long the slowest other node may keep holding after its last renewal at the witness. It is stored so that this node
 	// waits long enough even if it restarts and the witness loses its data. It is 0 if this node's own wait is long enough.
@@ -111,7 +112,8 @@ func (a *Agreement) WriteFailed(now time.Time) {
 
 // Written notes that a state is on disk. It returns the answers that have waited for that, and whether another list is in use now.
 func (a *Agreement) Written(now time.Time, s State) (answers []arbiter.Answer, changed bool) {
-	// Same ignores the epoch, and the lists of two files both have epoch 0.
+	// Both comparisons are needed. Same compares the lists without their epochs, and the epoch alone is not enough because every list that
+	// comes straight from a file has epoch 0.
 	changed = s.Members.Epoch != a.disk.Members.Epoch || !s.Members.Same(a.disk.Members)
 	if changed {
 		a.switchTo(now, s.Members)
@@ -130,7 +132,8 @@ func (a *Agreement) switchTo(now time.Time, next arbiter.Members) {
 	a.usedSince = now
 	a.digest = next.Digest()
 	a.conflict = conflict{}
-	// In an epoch that this member has missed, a node may have been added and removed again.
+	// A removed node may keep its VIPs until its permission has expired, and removedAt starts the wait for that. The wait is also needed if
+	// this member has missed an epoch, because a node may have been added and removed again in the meantime.
 	missedEpoch := next.Epoch > a.disk.Members.Epoch+1
 	if missedEpoch || removesNode(a.disk.Members, next) {
 		a.removedAt = now

@@ -27,10 +27,12 @@ func (a *Agreement) InTransition() bool { return !a.disk.Settled && len(a.disk.M
 
 // TransitionOver reports whether nobody can hold by the previous list any more, in mode lease.
 func (a *Agreement) TransitionOver(now time.Time, t Transition) bool {
-	// A holder by the previous list needs this node's vote, which this node now refuses. But a vote that it left behind at a shutdown
-	// counts without being asked for, so that one must have ended too.
+	// If this node was on the previous list, a holder by that list needs this node's vote. This node now refuses it, and PreviousExpired
+	// says that its earlier votes have run out. But a node can also leave a vote to its peer at a shutdown, which counts without being
+	// asked for. Such a vote (OwnVoteOut) must have ended too.
 	refusedHere := slices.Contains(a.disk.Members.Former, a.self) && a.PreviousExpired(now) && !t.OwnVoteOut
-	// The other node's last vote under the previous list lasts for a whole wait.
+	// It is also enough that another node of the previous list refuses. That node may have voted just before it adopted the present list,
+	// and a.wait is how long such a vote can last.
 	refusedElsewhere := t.Acknowledged && now.Sub(t.Since) >= a.wait
 	return refusedHere || refusedElsewhere
 }
@@ -71,7 +73,8 @@ func (a *Agreement) CompareWithWitness(recorded arbiter.Members, exists bool) (S
 		return Repair, list
 	case recorded.Epoch > list.Epoch:
 		return Adopt, recorded
-	// A new node has written its own first list to a wiped witness. It would adopt the real list only if that has a higher epoch.
+	// The epochs are equal but the lists differ, as when a new node has written its own first list to a wiped witness. That node adopts the
+	// real list only if the real list has a higher epoch, so the repair raises the epoch.
 	case !recorded.Same(list):
 		list.Epoch++
 		return Repair, list

@@ -23,7 +23,10 @@ type size struct {
 }
 
 // adjust halves or doubles the window. It waits until a batch of moves has finished, so that one slow batch halves the window only once.
-// renew is the time between two renewals.
+// Half of the voluntary slots count as a batch.
+//
+// renew is the time between two renewals. A lag of more than half of it delays renewals noticeably, and a lag of less than a quarter leaves
+// room for more moves. In between, the size stays as it is.
 func (s *size) adjust(renew time.Duration) {
 	if s.finished < s.voluntary()/2 {
 		return
@@ -38,6 +41,7 @@ func (s *size) adjust(renew time.Duration) {
 	*s = size{slots: next}
 }
 
-// voluntary returns the number of slots for releases and failbacks. Those claims are served while they queue, but are offline until
-// their whole batch has moved, so smaller batches mean shorter interruptions.
+// voluntary returns the number of slots for releases and failbacks, which both move a claim away from a working holder. Such a claim is
+// served while it queues, but is offline from the start of its move until its whole batch has moved. So these moves get a smaller window,
+// which keeps each interruption short.
 func (s *size) voluntary() int { return min(max(s.slots/2, Smallest), mostVoluntary) }

@@ -88,7 +88,9 @@ func (w *Window) Leave(now time.Time, p *Slot) {
 	p.until = time.Time{}
 }
 
-// Late records that the event loop is running lag behind its timer. renew is the time between two renewals.
+// Late records that the event loop is running lag behind its timer. renew is the time between two renewals. Only a lag while claims move
+// affects the size of the window. But any lag of more than half a renewal period marks the loop as overloaded, for two periods in which it
+// can catch up.
 func (w *Window) Late(now time.Time, lag, renew time.Duration) {
 	if len(w.moving) > 0 {
 		w.size.lag = max(w.size.lag, lag)
@@ -119,7 +121,7 @@ func (w *Window) Advance(now time.Time, renew time.Duration) (admitted []string)
 			p := w.queues[m][0]
 			w.queues[m] = w.queues[m][1:]
 			p.queued[m] = false
-			if p.waits && p.move == m {
+			if p.waits && p.move == m { // otherwise the claim has withdrawn its request, or now wants another kind of move
 				w.admit(now, p)
 				admitted = append(admitted, p.claim)
 				free--
@@ -129,13 +131,16 @@ func (w *Window) Advance(now time.Time, renew time.Duration) (admitted []string)
 	return admitted
 }
 
+// isIdle reports whether no move has begun for so long that even the last slot has timed out a while ago.
 func (w *Window) isIdle(now time.Time) bool {
 	return w.usedAt.IsZero() || now.Sub(w.usedAt) > 2*SlotTimeout
 }
 
-// hasRoom reports whether a batch of queued moves of kind m may begin. It waits until half of the slots are free, because claims that
-// move together share their writes to the disk and the witness. Failbacks also wait for an overloaded loop to catch up, because their
-// current holder serves the clients in the meantime.
+// hasRoom reports whether a batch of queued moves of kind m may begin. It waits until half of the slots are free, and at least Smallest,
+// because claims that move together share their writes to the disk and the witness.
+//
+// Failbacks also wait for an overloaded loop to catch up, because their current holder serves the clients in the meantime. That wait ends
+// SlotTimeout after the last slot was given out, so that a loop which is always late cannot block them forever.
 func (w *Window) hasRoom(now time.Time, m Move) bool {
 	catchesUp := m == Failback && w.Overloaded(now) && now.Sub(w.usedAt) < SlotTimeout
 	return len(w.queues[m]) > 0 && !catchesUp && w.free(now, m) >= max(w.limit(m)/2, Smallest)

@@ -92,7 +92,7 @@ func (v VIP) within(n Network) (netip.Prefix, error) {
 			"choose a different address", v.Addr, network)
 	}
 	switch v.Bits {
-	case 0, network.Bits():
+	case 0, network.Bits(): // 0 means that the operator has written no length
 		return netip.PrefixFrom(v.Addr, network.Bits()), nil
 	case v.Addr.BitLen():
 		return netip.PrefixFrom(v.Addr, v.Bits), nil

@@ -29,6 +29,7 @@ func (r Ranking) Without(name string) Ranking {
 
 // Failover predicts what would happen if the holder lost power. Remove the holder from the ranking first, with [Ranking.Without].
 func (r Ranking) Failover() Failover {
+	// taker is the best node that would really take over. next is the best node of all, and is used to explain why there is no taker.
 	next := r.first(func(Node) bool { return true })
 	taker := r.first(Node.TakesOver)
 	lacksPermission := next.Takes() && next.Blocked.Code == arbiter.ReasonPermission

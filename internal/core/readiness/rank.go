@@ -8,10 +8,16 @@ import (
 // This file orders the nodes for one claim (a group of VIPs and services that move together), and derives from that order whether the
 // claim should move. Handing over and taking back use the same comparison, so that two nodes cannot pass a claim back and forth.
 //
-// Each node has a level, which comes from its worst problem (finding). From worst to best, the levels are Broken (it would serve nobody),
-// Impaired (it might serve only some clients), Unproven (it failed when it last held the claim), Weak, Doubtful and Ready. A node is
-// "barred" if it would not take the claim, "blocked" if it could not take over from a dead holder, and "lowered" while a failing tracker
-// reduces its priority. Node.Beside ignores the health checks that are down on both of two nodes.
+// Each node has a level, which comes from its worst problem (finding). From worst to best, the levels are:
+//
+//   - Broken: the node would serve nobody.
+//   - Impaired: it might serve only some clients.
+//   - Unproven: it failed when it last held the claim.
+//   - Weak and Doubtful: it has a problem, such as a failing tracker, that is left to the VRRP priority.
+//   - Ready: it has no finding.
+//
+// Apart from its level, a node is "barred" if it would not take the claim at all, and "blocked" if it could not take over from a dead
+// holder.
 
 // Ranking lists the nodes for one claim, the best first. Nodes that would not take the claim come last.
 type Ranking struct {
@@ -66,11 +72,12 @@ func falseFirst(a, b bool) int {
 	return 1
 }
 
-// class returns the level by which a node is ranked. Within a class, the priority decides.
+// class returns the level by which a node is ranked. Within a class, the priority decides. Weak and Doubtful nodes are in the class Ready,
+// so that the weights in a keepalived configuration keep their meaning.
 //
-// Nobody can tell whether a missing route is worse than a failing weighted check. So an impaired node is demoted only while some node is
-// fully healthy. The condition looks at all nodes, not just the two being compared. Otherwise the order would not be transitive, and the
-// claim could circle between three nodes that are each better than the last.
+// Nobody can tell whether a missing route is worse than a failing weighted check. So an Impaired or Unproven node is demoted only while
+// some node is fully healthy. The condition looks at all nodes, not just the two being compared. Otherwise the order would not be
+// transitive, and the claim could circle between three nodes that are each better than the last.
 func (r Ranking) class(n Node) Level {
 	demoted := n.Level == Broken || (n.Level < Weak && r.anyHealthy)
 	if demoted {
@@ -120,7 +127,9 @@ func (r Ranking) Ahead(name string) (count int) {
 // MayPreempt reports whether the taker is healthy enough to get the claim from the holder on account of its higher priority. Both sides
 // apply it: the taker before it asks, and the holder before it agrees.
 func (r Ranking) MayPreempt(taker, holder Node) bool {
-	if holder.Lowered() && !taker.Lowered() { // the holder has a fault of its own, so a check that fails on both must not protect it
+	// A node is Lowered while a failing tracker reduces its priority. If only the holder is, the move helps even though a health check
+	// fails on both nodes. Beside ignores such shared failures, which would otherwise make the taker count as Broken.
+	if holder.Lowered() && !taker.Lowered() {
 		taker = taker.Beside(holder.Checks)
 	}
 	if taker.Level == Broken { // the move would interrupt the service, and could not improve it
@@ -140,6 +149,7 @@ func (r Ranking) MayPreempt(taker, holder Node) bool {
 // from taking the claim straight back.
 func (r Ranking) Relief(holder Node, except ...string) Node {
 	return r.first(func(n Node) bool {
+		// Beside returns a node without its failing health checks, if all of them are down on the other node too.
 		n = n.Beside(holder.Checks)
 		own := holder.Beside(n.Checks)
 		// A node with an older release is skipped if it would hand the claim back for a problem of its own, or may have the same problem
@@ -178,7 +188,8 @@ func (r Ranking) Offer(holds bool) Offer {
 	}
 	best := Nobody
 	for _, n := range r.Nodes {
-		// Two backups that have both failed must not stay out for each other.
+		// An Unproven peer has failed too, but may have been repaired since, so a failing holder counts on it. A backup does not, or two
+		// backups that have both failed would each leave the claim to the other.
 		failedToo := n.Level == Unproven && !holds
 		// A holder needs relief if it serves nobody (Outage), or has a problem for which it would hand over (Unfit).
 		needsRelief := n.Holds && (n.Outage().Code != "" || n.Unfit().Code != "")
