@@ -99,7 +99,7 @@ func (s claimView) futileChecks() *diagnose.FutileChecks {
 		return nil
 	}
 	if len(s.ownChecks()) > 0 {
-		return nil // a health URL moves the claim, whatever the priorities are
+		return nil // the claim also has a health URL, whose failure moves it whatever the priorities are
 	}
 	names := map[string]bool{}
 	for rule := range s.trackRules() {

@@ -71,6 +71,8 @@ func (v view) localFacts() *diagnose.Node {
 		p := n.peers.by[name]
 		h := status.Heard{Report: p.report, AgeMS: status.Age(v.now, p.seen), Fresh: v.hears(p), Mismatch: v.mismatch(p)}
 		h.Report.Node = name // it may never have reported
+		// p.seen is when the peer was last heard by any path, and p.direct when it was last heard without a relay. A layout is a digest of
+		// a node's addresses and services. If this node still has the last one that both shared, any difference was Edited on the peer.
 		f.Peers = append(f.Peers, diagnose.Peer{
 			Heard: h, Name: name, Witness: p.witness, Stranger: k.IsStranger(v.now, name), Outside: slices.Contains(outside, name),
 			Renews: v.renews(p), Relayed: v.now.Sub(later(p.direct, n.started)) > pathLostAfter, ClaimOf: p.named,
@@ -99,7 +101,7 @@ func (v view) clusterFacts() *diagnose.Node {
 		f.Agreed, _ = k.Members()
 		f.MembersError, _ = k.MembersTrouble()
 	}
-	// A layout is a digest of a node's addresses and services. The full lists are needed only to say how two layouts differ.
+	// The full lists of addresses and services are needed only to say how two nodes' layouts differ.
 	differ := slices.ContainsFunc(f.Peers, func(p diagnose.Peer) bool { return p.Report.Layout != "" && p.Report.Layout != f.Layout })
 	f.Holdings = make([]diagnose.Holding, 0, len(v.n.claims))
 	for _, c := range v.n.inOrder() {
@@ -118,9 +120,10 @@ func (v view) hears(p *peer) bool { return !p.seen.IsZero() && v.now.Sub(p.seen)
 
 // renews reports whether a peer that is unreachable in the mesh still renews its lease at the witness, which shows that it is alive.
 func (v view) renews(p *peer) bool {
-	// beat is when this node last saw the peer's record at the witness change.
+	// beat is when this node last saw the peer's record at the witness change. A peer that has died may still have renewed just after its
+	// last report, so only a renewal that is more than two report intervals later counts.
 	beat, known := v.n.keeper.Beat(p.name)
-	sinceLastReport := beat.After(p.seen.Add(2 * reportEvery)) // a node that has died may have renewed just after its last report
+	sinceLastReport := beat.After(p.seen.Add(2 * reportEvery))
 	leaseLasts := known && v.now.Sub(beat) < v.n.cfg.Timing.Wait
 	unheard := !v.hears(p) && !p.report.Leaving
 	return unheard && sinceLastReport && leaseLasts

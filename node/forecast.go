@@ -20,9 +20,8 @@ import (
 // assumes that all waits are over, asks the sources of permission whether they could still give it, and lets package arbiter decide.
 // About another node it knows only what that node reports.
 //
-// A claimView is a claim at one instant. The keeper manages this node's permissions. A node is "barred" if it may not hold the claim for a
-// reason of its own, and is a "last resort" if that bar ends once no other node would take the claim. guardsWait is how long a new holder
-// delays its services, because the old one may still be killing its own. patience is VRRP's master-down interval.
+// A claimView is a claim at one instant, and the keeper manages this node's permissions. A node is "barred" if it may not hold the claim
+// for a reason of its own. It is a "last resort" if that bar ends once no other node would take the claim.
 
 // forecast is the current state of a claim, from which losses are simulated.
 type forecast struct {
@@ -61,8 +60,11 @@ type outcome struct {
 	serves  time.Duration  // how long it would take at most until it starts the services; 0 if it would not, or that is not known
 }
 
-// after returns what the named node would decide if the members and sources in lost failed now. holds says that the node currently has
-// the claim.
+// after returns what the named node would decide if the members and sources in lost failed now. holds says that the node currently has the
+// claim.
+//
+// A takeover has two waits. The node gets the VIP within the window o.After, which includes the network's delay o.Lag. It then delays its
+// services by guardsWait, because the old holder may still be killing its own.
 func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	n := f.n
 	o := outcome{Chance: f.chance(node, holds, lost)}
@@ -126,7 +128,7 @@ func (f forecast) chance(node string, holds bool, lost []string) grant.Chance {
 		Lost:   lost,
 		Lacks:  func(member string) string { return f.n.cannotVote(f.now, member, node, silent) },
 		Advert: f.advertInterval(),
-		Down:   f.patience(),
+		Down:   f.patience(), // VRRP's master-down interval
 	})
 }
 

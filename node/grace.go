@@ -91,7 +91,8 @@ func (s *services) extendGrace(now time.Time) {
 		end.add(later(until, g.began)) // a zero until would count as no limit
 		c.again(c.permission.RenewAt(now, until))
 	case g.cut.IsZero():
-		// This mode has no permission. The end moves on while the daemon runs, so the watchdog resets only a machine that hangs.
+		// This mode has no permission, but the watchdog's reset is based on the end of the period. So that end is moved on every
+		// retryEvery, and is set twice as far ahead to allow for a late timer. It then passes only if the machine hangs.
 		end.add(now.Add(2 * retryEvery))
 		c.again(now.Add(retryEvery))
 	}

@@ -15,7 +15,8 @@ import (
 	"github.com/solovip/solovip/witness/etcd"
 )
 
-// Options says what to run.
+// Options says what to run. The daemon is normally one of the worker processes of the guardian, a parent process that replaces a worker
+// which dies or hangs.
 type Options struct {
 	File     string // the configuration
 	RunDir   string // sockets, locks and run state; lost at a reboot
@@ -32,9 +33,9 @@ type Options struct {
 	AskReload func() error
 	// Beat tells the guardian every 400 ms that the loop is running.
 	Beat func()
-	// TakeOver asks the daemon to leave everything it holds in place for its successor. Run then returns ErrLeft.
+	// TakeOver requests a live upgrade: the daemon leaves everything it holds in place for its successor. Run then returns ErrLeft.
 	TakeOver <-chan struct{}
-	// Pause is the time to wait between the clean-up and taking part.
+	// Pause is how long to wait after cleaning up, before the node takes part in elections. The guardian sets it after repeated crashes.
 	Pause time.Duration
 	// Keepalived is set if the program runs under that name.
 	Keepalived *config.Keepalived
@@ -64,7 +65,7 @@ var ErrConfig = member.ErrConfig
 // until the permission recorded in the run state ends.
 var ErrLeft = errors.New("the VIPs were left in place for the next solovip process")
 
-// Partly is logged at a start with a configuration that has errors.
+// Partly is the message that is logged when the daemon starts with a configuration that has errors.
 const Partly = loader.Partly
 
 // LedgerDir returns the directory in which a daemon with this state directory keeps its fencings.

@@ -15,27 +15,37 @@ import (
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
-// releaseWithin is how long firstState waits if the previous run held something: its claims have no holder until
-// this node has released them.
+// This file has the last phase of the daemon's start: it waits for the first results of the trackers, and then lets the node take part in
+// the elections. A tracker is a script, file, interface or the like whose state decides whether the node can serve.
+//
+// d.recovery says what the previous process has left of its claims (groups of VIPs and services that move together). After a crash, Former
+// has the claims that were cleaned up, and that this node still has to release. After a live upgrade, Left is the state that the old
+// process has handed over, and Adopted has the claims that this process goes on holding.
+
+// releaseWithin is how long firstState waits for trackers if the previous process held a claim. It is short, because no process looks after
+// that claim until the node has started.
 const releaseWithin = 100 * time.Millisecond
 
-// firstState waits for what the first decision depends on: one state of each tracked interface and one result of
-// each tracked script. Without them, a node that cannot serve would start as one that can. It does not wait long:
-// a script that hangs must only delay the instances that need it. It also waits for opt.Pause and the configured
-// start delay. It returns the addresses that were reported while what is left in place had no holder yet: they would have been removed.
-// succeeds says that another worker has run since the service was started.
+// firstState handles events until each tracked interface and each other tracker has reported once. Without those results, a node that
+// cannot serve would start as one that can. The wait is limited, so that a script that hangs delays only the instances that track it.
+// firstState also waits for opt.Pause and the configured start delay.
+//
+// succeeds says that this process replaces another one within the same start of the service. early has the address events that must not be
+// handled until the node has started: the adopted VIPs have no holder before that, and would be removed as strays.
 func (d *daemon) firstState(ctx context.Context, succeeds bool) (early []vip.Event) {
+	// The supervising process kills a daemon whose heartbeats (Heart.Now) stop, so they are sent during this wait, too.
 	beat := time.Tick(background.BeatEvery)
 	d.bg.Heart.Now()
-	d.step(node.Tick{}) // opens the watchdog: if a required one is missing, nothing that was left in place is kept
+	d.step(node.Tick{}) // opens the hardware watchdog now, because no claim is adopted if a required one is missing
 	waiting, limit := map[node.Event]bool{}, time.Second
 	for _, t := range d.claims.Settings().Trackers {
 		waiting[node.Tracked{Tracker: t.Tracker}] = true
 	}
 	links := d.trackedLinks()
 	if len(d.recovery.Former) > 0 || len(d.recovery.Adopted) > 0 {
-		limit = releaseWithin // nobody holds the claims of the previous run, and others wait for their release
+		limit = releaseWithin // the other nodes may be waiting for a release
 	}
+	// After a live upgrade, the adverts' sequence numbers and the trackers' results carry over from the old process.
 	if d.recovery.Left != nil {
 		d.sockets.Resume(d.recovery.Left.Sequences)
 		for _, t := range d.trackers.Resume(d.recovery.Left) {
@@ -43,6 +53,8 @@ func (d *daemon) firstState(ctx context.Context, succeeds bool) (early []vip.Eve
 			delete(waiting, node.Tracked{Tracker: t.Tracker})
 		}
 	}
+	// This starts the trackers. A process that replaces another one does not overwrite the tracked files, because an operator may have used
+	// one to take this node out of service.
 	d.trackers.Configure(succeeds || d.recovery.Left != nil)
 	enough, rested := time.After(limit), time.After(max(d.opt.Pause, d.startDelay()))
 	linksLate := time.After(linksWithin)
@@ -57,7 +69,7 @@ func (d *daemon) firstState(ctx context.Context, succeeds bool) (early []vip.Eve
 				delete(waiting, node.Tracked{Tracker: ev.Tracker})
 			case node.Link:
 				delete(links, ev.Interface)
-			default: // no first state
+			default: // other events are not waited for
 			}
 		case answer := <-d.monitor.Questions:
 			answer()
@@ -71,7 +83,7 @@ func (d *daemon) firstState(ctx context.Context, succeeds bool) (early []vip.Eve
 			d.bg.Heart.Now()
 			d.step(node.Tick{}) // the watchdog has to be petted during the start, too
 		case <-ctx.Done():
-			return early // the claims of the previous run are released all the same
+			return early // the node is started even so, to release the claims of the previous process
 		case <-enough:
 			for ev := range waiting {
 				d.bg.Log.Info("a tracked script or other tracker has not returned its first result yet: "+
@@ -91,8 +103,9 @@ func (d *daemon) firstState(ctx context.Context, succeeds bool) (early []vip.Eve
 	return early
 }
 
-// linksWithin is how long firstState waits for the state of interfaces, also if the previous run held something. The kernel
-// always answers, unless an interface was deleted just now. Without its answer, what was left in place would be let go.
+// linksWithin is how long firstState waits for the state of the interfaces. Unlike the wait for other trackers, it is never shortened: an
+// interface without a state counts as down, so the node would release its adopted claims. The kernel always answers, unless the interface
+// has just been deleted.
 const linksWithin = time.Second
 
 // trackedLinks returns the tracked interfaces that exist. The others may be created later.
@@ -114,9 +127,9 @@ func (d *daemon) trackedLinks() map[string]bool {
 	return tracked
 }
 
-// startDelay returns how long the configuration delays the start of the instances. There is no delay if the
-// previous run held something, because other nodes wait for its release, nor after a take-over. The service manager does not have
-// to wait: startDelay reports that the daemon is ready.
+// startDelay returns how long the configuration delays the start of the instances. There is no delay after a live upgrade, or if other
+// nodes are waiting for the release of the previous process's claims. If there is one, startDelay tells systemd that the daemon is ready,
+// so that the boot is not held up.
 func (d *daemon) startDelay() time.Duration {
 	g := d.claims.Settings().Config.Global
 	wait := max(g.StartupDelay, g.DelayAfterBoot-restart.SinceBoot(boottime.Now()))
@@ -128,17 +141,18 @@ func (d *daemon) startDelay() time.Duration {
 	return wait
 }
 
-// takePart starts the node, and then handles the changes of the host that had to wait for that.
+// takePart starts the node, and then handles the address events that firstState has held back.
 func (d *daemon) takePart(early []vip.Event) {
 	d.step(node.Start{})
-	d.survey(boottime.Now())
+	d.survey(boottime.Now()) // tells the node what this host lacks of its claims
 	for _, ev := range early {
 		d.changed(ev)
 	}
+	// The services of these claims were running before the start, and may still be. The node is told, so that it stops them.
 	for _, claim := range d.recovery.Strays {
 		d.step(node.GuardsDone{Claim: claim, Stray: true})
 	}
-	d.recovery.Released()
-	d.cluster.KeepBlock()
+	d.recovery.Released() // the node has released the old claims, so their record is dropped
+	d.cluster.KeepBlock() // writes the agreed members into the configuration, if solovip maintains its cluster block
 	d.opt.Notify(sd.SdNotifyReady)
 }

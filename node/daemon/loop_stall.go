@@ -9,8 +9,15 @@ import (
 	"github.com/solovip/solovip/node/settings"
 )
 
-// harmlessStall returns for how long the loop may stand still before it is better killed; 0: no longer than the guardian allows anyway.
-// Where VRRP alone decides, that is until a backup may take over: then the addresses and routes have to be gone.
+// The guardian, which is the daemon's parent process, kills and replaces the daemon if its event loop stalls for 2 s. In plain VRRP with
+// slow adverts that would cause a needless failover, because the backups would have waited for longer. This file tells the guardian when it
+// may be more patient.
+
+// harmlessStall returns how long the loop may stall before the daemon has to be killed, or 0 to keep the guardian's own limit.
+//
+// A stall is harmless until a backup may take over, because only then do the addresses and routes have to be gone. That is the shortest
+// Patience of all claims (groups of VIPs), which is the time that backups wait for an advert. The longer limit applies only in mode vrrp,
+// without a hardware watchdog, and without services that solovip starts and stops (Guards and Always).
 func harmlessStall(s *settings.Settings) (stall time.Duration) {
 	if s.Node.Mode != arbiter.ModeVRRP || s.Config.Fencing.Watchdog.Mode != config.WatchdogOff {
 		return 0
@@ -26,14 +33,14 @@ func harmlessStall(s *settings.Settings) (stall time.Duration) {
 	return stall
 }
 
-// stalls lets the watchdogs follow the settings.
+// stalls keeps the guardian's limit in step with the settings.
 type stalls struct {
-	told time.Duration      // to the guardian
-	of   *settings.Settings // for which that is final
+	told time.Duration      // the limit that the guardian was last told
+	of   *settings.Settings // the settings to which that limit belongs; nil while a longer limit is being held back
 }
 
-// follow tells the guardian the harmless stall if it has changed. It grows only when a reload has ended, because until then claims may
-// run with their old settings.
+// follow tells the guardian the harmless stall if it has changed. A shorter limit is sent at once. A longer one is held back until the
+// reload has ended, because claims may run with their old settings until then.
 func (st *stalls) follow(s *settings.Settings, reloading func() bool, notify func(string)) {
 	if st.of == s {
 		return

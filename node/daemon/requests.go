@@ -10,11 +10,13 @@ import (
 	"github.com/solovip/solovip/internal/daemon/peercall"
 )
 
-// serveOperators answers the requests of operators: at the control socket, and from other members. The mesh must not run yet.
+// serveOperators sets up the handlers for operators' requests, which arrive at the control socket, or from other members through the mesh.
+// Call it before the mesh is started, so that no request arrives without a handler.
 func (d *daemon) serveOperators(socket net.Listener, commands *operator.Commands) {
 	commands.Peers = d.cluster.Calls
 	commands.Snapshot = d.monitor.Snapshot
 	running := d.claims.Settings()
+	// The previewer predicts what a reload would do. The loader also uses it to judge edits that have not been loaded yet.
 	previewer := &loader.Previewer{
 		Loader: d.loader, Node: d.node, InLoop: d.monitor.InLoop, Name: running.Node.Name,
 		AskWorkers: d.askWorkersToReload, DeadPools: trial.DeadPools,
@@ -25,6 +27,7 @@ func (d *daemon) serveOperators(socket net.Listener, commands *operator.Commands
 			Answer: d.cluster.Mesh.Answer, Members: d.cluster.Members,
 			Outline: d.outline, Snapshot: d.monitor.Snapshot, Handover: commands.Obey,
 		}
+		// A mesh without a key cannot authenticate its members, so they may not ask for reloads there.
 		if !running.Config.Cluster.Insecure {
 			d.cluster.Called.Reloads = previewer
 		}
@@ -43,6 +46,8 @@ func (d *daemon) outline() (outline confdiff.Outline) {
 	return outline
 }
 
+// askWorkersToReload has the supervising process reload all its workers, as SIGHUP does. If this daemon is the only worker, it reloads
+// itself.
 func (d *daemon) askWorkersToReload() error {
 	if d.opt.AskReload != nil {
 		return d.opt.AskReload()

@@ -11,8 +11,12 @@ import (
 	"github.com/solovip/solovip/internal/wait"
 )
 
-// stopLimit is the longest time that an orderly stop may take, not counting guarded services that stop with permission. After that the
-// daemon ends with whatever is still held.
+// This file limits how long the daemon's orderly stop may take, and has the last steps before the exit. Guarded services are those that
+// solovip starts and stops together with a VIP. The supervisor is the daemon's parent process, which expects regular heartbeats from the
+// event loop.
+
+// stopLimit is the longest time that an orderly stop may take. After that the daemon exits with whatever it still holds. A database may
+// need longer, so the time starts anew for as long as guarded services are stopping and the node still has permission to hold their VIP.
 const stopLimit = 90 * time.Second
 
 // shutdown limits the time of the daemon's orderly stop.
@@ -23,8 +27,8 @@ type shutdown struct {
 
 func (s *shutdown) begin() { s.look, s.end = time.Tick(time.Second), time.Now().Add(stopLimit) }
 
-// goOn returns an error if the time is over. While guarded services take their time it starts anew, and so does systemd's
-// TimeoutStopSec=.
+// goOn returns an error if the stop has taken too long. services says that guarded services are still stopping with permission. The limit
+// then starts anew, and systemd is asked to extend its TimeoutStopSec= as well.
 func (s *shutdown) goOn(services bool, notify func(state string)) error {
 	if services {
 		s.end = time.Now().Add(stopLimit)
@@ -37,13 +41,15 @@ func (s *shutdown) goOn(services bool, notify func(state string)) error {
 	return nil
 }
 
-// silentStop is how long the loop may stand still during a stop before the worker kills its guarded services. The supervisor has the
-// same limit.
+// silentStop is how long the loop may hang during a stop before the daemon kills its guarded services. The supervisor has the same limit.
 const silentStop = 2 * time.Second
 
-// watchStop kills the guarded services if the loop hangs after stopping has ended, as it does when the disk under the run directory
-// hangs. The supervisor would do that, but its death may be the reason for the stop. watchStop returns the options with which the daemon
-// has to run, and the function that ends the watch.
+// watchStop kills the guarded services if the loop hangs during a stop, for example on the disk of the run directory. They could otherwise
+// still be running when the next holder starts its own. The supervisor normally does that, but its death may be the very reason for the
+// stop.
+//
+// The watch begins when the context stopping is cancelled. watchStop returns a copy of opt that counts the heartbeats, which the daemon has
+// to use, and the function that ends the watch.
 func watchStop(stopping context.Context, opt Options) (Options, context.CancelFunc) {
 	const every = 100 * time.Millisecond
 	var beats atomic.Uint64
@@ -54,10 +60,10 @@ func watchStop(stopping context.Context, opt Options) (Options, context.CancelFu
 	}
 	ctx, end := context.WithCancel(context.WithoutCancel(stopping))
 	context.AfterFunc(stopping, func() {
-		// Only pauses that this goroutine has seen count, so that a machine that was suspended kills nothing.
+		// The silence is counted in turns of this loop, and not by the clock, so that a suspended machine does not look like a hang.
 		var last uint64
 		for silent := time.Duration(0); wait.Pause(ctx, every); silent += every {
-			if now := beats.Load(); now != last || now == 0 { // before its first heartbeat the worker is still cleaning up
+			if now := beats.Load(); now != last || now == 0 { // before its first heartbeat the daemon is still starting
 				last, silent = now, 0
 			}
 			if silent >= silentStop {
@@ -69,7 +75,7 @@ func watchStop(stopping context.Context, opt Options) (Options, context.CancelFu
 	return watched, end
 }
 
-// lastWords is how long a stopping daemon waits for its STOP scripts.
+// lastWords is how long a stopping daemon waits for its last background jobs, such as the notify scripts for the state STOP.
 const lastWords = 10 * time.Second
 
 // finish lets the last scripts and messages complete after the node has stopped.
@@ -77,16 +83,17 @@ func (d *daemon) finish() {
 	if script := d.claims.Settings().Config.Global.Shutdown; len(script.Args) > 0 {
 		d.opt.Notify(stoptime.Extend(stopLimit + script.Timeout))
 	}
-	d.host.Tidy()
+	d.host.Tidy() // drops the released claims from the state file
 	d.watchdog.Close(d.node)
 	d.prober.Close()
-	d.guards.StopLooking()
-	d.loader.DropCopy()
+	d.guards.StopLooking() // ends the search for services that somebody else has started
+	d.loader.DropCopy()    // removes the copy of the configuration that is kept for a restart after a crash
+	// These steps may be slow, so heartbeats are sent meanwhile.
 	d.bg.Heart.While(func() {
-		d.host.DropStanding()
+		d.host.DropStanding() // removes static addresses and routes, and the instances' interfaces
 		d.bg.Lanes.Drain(lastWords)
 		d.notifier.FIFOs.Close()
-		d.notifier.ShutDown(d.bg.Ctx)
+		d.notifier.ShutDown(d.bg.Ctx) // runs shutdown_script
 	})
 	d.bg.Log.Info("stopped")
 }

@@ -23,36 +23,48 @@ import (
 	"github.com/solovip/solovip/vrrp/vip"
 )
 
-// serve is the part of Run between opening the socket and closing everything. cancel ends the work beside the loop.
+// This file has the order of the daemon's start. It cleans up after the previous process, reads the configuration, opens the stores and
+// sockets, creates the node, and runs the event loop.
+//
+// A claim is a group of VIPs and services that move together. After a crash, d.recovery removes all that is left of the claims. In a live
+// upgrade, the previous process leaves them in place on purpose (d.recovery.Left), and this one "adopts" those that its configuration has
+// not changed.
+
+// serve starts the daemon, and returns when its event loop has ended. socket is the control socket, and cancel ends the background work.
 func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) error {
 	if err := d.recovery.Begin(d.bg.Ctx); err != nil {
 		return err
 	}
+	// The start may hang on a disk, and nothing renews the permissions until the loop runs. So WatchLeft kills the services that were left
+	// in place if their permission expires first.
 	endWatch := d.recovery.WatchLeft(d.bg.Ctx)
 	defer endWatch()
 	var restored node.Restored
 	var succeeds bool
 	first, err := d.loader.First(ctx)
 	if err == nil {
-		succeeds = d.notifier.StartUp(ctx, first.Config)
-		first, err = d.loader.AwaitAddress(ctx, socket, first)
+		succeeds = d.notifier.StartUp(ctx, first.Config)       // runs startup_script, unless this process replaces an earlier one
+		first, err = d.loader.AwaitAddress(ctx, socket, first) // waits until the host has its address in the cluster, as when DHCP is late
 	}
 	if err == nil {
 		restored, err = d.open(first.Config)
 	}
 	if err != nil {
+		// The node will not run, so nothing may stay in place. ErrStopped means that the daemon was told to stop, which is no failure.
 		if err = errors.Join(err, d.recovery.CleanUpAll(d.bg.Ctx)); errors.Is(err, loader.ErrStopped) {
 			d.bg.Heart.While(d.host.DropStanding)
 			return nil
 		}
 		return err
 	}
-	d.loader.KeepCopy(first)
+	d.loader.KeepCopy(first) // lets a successor start even if the configuration files cannot be read
 	d.notifier.Configure()
+	// Sweep removes configured VIPs and services of which there is no record, such as those that another program has left.
 	if err := d.recovery.Sweep(d.bg.Ctx); err != nil {
 		return err
 	}
-	if d.node, err = node.New(d.claims.Settings().Node, d.recovery.Restored(restored)); err != nil { // only now: claims whose guards could not be stopped must not be released
+	// The node is created only after the sweep, because it must not release a claim whose services could not be stopped.
+	if d.node, err = node.New(d.claims.Settings().Node, d.recovery.Restored(restored)); err != nil {
 		return err
 	}
 	d.start(socket)
@@ -74,14 +86,15 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 	return err
 }
 
-// open opens what a node with this configuration needs, but starts nothing. It removes what the previous run left in place and this
-// run does not adopt. It returns the state that the node starts with.
+// open opens what a node with this configuration needs, but starts nothing. It removes what the previous process has left in place and this
+// one does not adopt. It returns the state that the node starts with.
 func (d *daemon) open(cfg *config.Config) (restored node.Restored, err error) {
 	if err := d.openSettings(cfg); err != nil {
 		return restored, err
 	}
 	s := d.claims.Settings()
-	d.host.KeepStanding()
+	d.host.KeepStanding() // adds static addresses and routes, and the instances' interfaces
+	// If the record of the previous process is damaged, Assume treats every configured claim as one that has to be cleaned up.
 	if err := d.recovery.Assume(); err != nil {
 		return restored, err
 	}
@@ -99,6 +112,7 @@ func (d *daemon) open(cfg *config.Config) (restored node.Restored, err error) {
 		return restored, err
 	}
 	restored = d.recovery.Restored(restored)
+	// This only checks that a node can be created, before the cluster's connections are opened. serve creates the real one.
 	if _, err := node.New(s.Node, restored); err != nil {
 		return restored, err
 	}
@@ -106,6 +120,7 @@ func (d *daemon) open(cfg *config.Config) (restored node.Restored, err error) {
 		return restored, d.unfit(err)
 	}
 	d.sockets.Mesh = d.cluster.Mesh
+	// The gate is the set of nftables rules that block a VIP when its permission ends. Kept has the adopted claims.
 	return restored, d.host.OpenGate(restored.Kept)
 }
 
@@ -118,7 +133,8 @@ func (d *daemon) openSettings(cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
-	if err := settings.NotWitness(cfg, host); err != nil { // its store has the witness's promises, and must not be opened
+	// If this host is the cluster's witness, the store has the witness's votes, and must not be opened as a node's.
+	if err := settings.NotWitness(cfg, host); err != nil {
 		return d.unfit(err)
 	}
 	if err := member.RefuseNewer(d.opt.StateDir); err != nil {
@@ -158,6 +174,8 @@ func (d *daemon) finishJoin(commands *operator.Commands) {
 // start starts everything that produces events, or answers questions.
 func (d *daemon) start(socket net.Listener) {
 	d.notifier.Resume(d.recovery.Left != nil)
+	// Claims with errors in their configuration are left out. Their services are kept stopped here, because another node may be running
+	// them. A reload ends that by calling d.leftOut.
 	d.leftOut = sync.OnceFunc(d.guards.KeepStopped(d.claims.Settings().LeftOut()))
 	commands := operator.New(d.bg, d.guards.Stoppable)
 	commands.History = d.records.Shared
@@ -172,6 +190,7 @@ func (d *daemon) start(socket net.Listener) {
 	d.bg.Go(func() { d.sockets.Receiver.Run(d.bg.Ctx) })
 	d.host.Watch()
 	d.records.Watch(d.claims.Settings().Node.Mode, d.opt.RunDir)
+	// For each request of a live upgrade, TrySuccessors first tests the installed program and the disk.
 	d.bg.Go(func() { d.loader.TrySuccessors(d.bg.Ctx, d.opt.TakeOver, d.notifier.Waiting, d.records.Store.Try) })
 	d.sockets.Configure()
 	d.bg.Go(func() { d.records.Shared.Run(d.bg.Ctx) })
@@ -187,7 +206,8 @@ func (d *daemon) movesMany() bool {
 	return s.Node.Mode.Consults() && len(s.Claims) > few
 }
 
-// tuneMemory trades processor time for memory, unless the node may have to move many claims.
+// tuneMemory makes the garbage collector run more often (Thrift), to save memory. A node that may have to move many claims at once needs
+// the CPU time more, and does without that.
 func (d *daemon) tuneMemory() {
 	if d.movesMany() {
 		own.EndThrift()

@@ -10,10 +10,15 @@ import (
 // after a verified stop. If they were wrongly taken for stopped, the node would release its VIPs, and the next holder would start a
 // second copy.
 //
-// The signs of an Observation are Up or Broken for a start or a running service, Down or NotDown for a stop, and Stray for services that
-// somebody else has started. The others are symptoms, which do not count as failures yet: a failed health check (Doubt), a driver that
-// cannot tell whether the services run (Blind, Mute), and a promotion under way. A "partial" step leaves only the services running that
-// have to start before the VIP is added. The claim is the group of VIPs and services that move together.
+// The Sign of an Observation is one of these:
+//   - Up or Broken, for a start or a running service.
+//   - Down or NotDown, for a stop that was verified or could not be.
+//   - Stray, for services that somebody else has started.
+//   - A symptom, which does not count as a failure yet: a failed health check (Doubt), a driver that cannot tell whether the services run
+//     (Blind, Mute), or a database's promotion that is under way (Promoting). Clear ends a symptom.
+//
+// Some services have to start before the VIP is added. A "partial" step leaves only those running, and leads to the state Prepared. The
+// claim is the group of VIPs and services that move together.
 
 // Observe updates the state from what the driver reports, and returns what has changed, so that the caller can log it or give the claim
 // up. Results can arrive late, so one that does not fit the current state is ignored.

@@ -6,50 +6,61 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// A node of a pair leaves a "parting vote" at a clean shutdown, with which its peer can keep its VIPs for a few minutes even if the witness
-// is rebooted too. The vote normally counts only once the witness has confirmed it in its last report before its own shutdown, the
-// "notice". A run is one start of a daemon. A permission that the peer gets by the vote lasts for at most the vote's Bind.
+// A node of a pair leaves a "parting vote" at a clean shutdown, so that its peer can keep its VIPs for a few minutes even if the witness is
+// rebooted too. After its return, the node takes no VIP until it knows that the vote has ended, because the peer may still be holding by
+// it. This file answers that node's questions: is such a vote possible, would it help the peer, and has it ended?
 //
-// This file answers the questions of the node that leaves the vote: is such a vote possible, would it help the peer, and, after the node's
-// return, has the vote ended?
+// Suppose that n2 leaves a vote, and comes back while n1 is unreachable. To spare n2 a wait of minutes, the witness can tell it that the
+// vote has ended. n1 would not hear that, so both nodes could hold if n1 were using the vote. Therefore n1 may use it only after the
+// witness has confirmed it in the last report before its own shutdown, the "notice". A witness either ends a vote or confirms it, and never
+// does both (see pair.go).
+//
+// With `parting_vote always` (vote.Always), the vote needs no notice. In return the witness cannot end it, so n2 has to wait until n1
+// answers or the vote expires.
+//
+// A run is one start of a daemon. A report's Run is the number of its sender's run, or 0 if the sender takes no part in parting votes, for
+// example because it has an older release.
 
-// Allows reports whether a parting vote of this member could ever count. Unless vote.Always is set, the vote takes effect only when the
-// witness confirms it at its own shutdown, which requires exactly one witness.
+// Allows reports whether a parting vote of this member could ever count. The member has to be one of two nodes, in a mode that has votes.
+// Unless the vote needs no notice, there also has to be exactly one witness to send it.
 func (p *Pair) Allows(vote arbiter.PartingVote) bool {
 	confirmable := vote.Always || len(p.witnesses) == 1
 	return p.self.Votes && p.hasPeer() && confirmable
 }
 
-// Helps reports whether the other node could use the vote if it were left now. A useless vote would only keep this node waiting after its
-// return. A member whose Run is 0 has an older release without parting votes, or was never reached.
+// Helps reports whether the peer could use the vote if it were left now. If not, the vote should not be left: this node would gain nothing,
+// and would still have to wait for the vote's end after its return.
 func (p *Pair) Helps(vote arbiter.PartingVote, peerReachable, witnessReachable bool) bool {
+	// These are the newest reports. A member that was never reached has the zero Report, so it is treated as taking no part.
 	peer := p.Peer()
 	w := p.Witness()
 	peerGetsIt := peer.Run != 0 && !peer.Stopping && peerReachable
-	// A witness that has crashed cannot send the final report (the notice) that confirms the vote.
+	// A witness that is stopping has just sent its notice, and a reachable one still can. One that has crashed cannot.
 	noticePossible := w.Run != 0 && (w.Stopping || witnessReachable)
 	return peerGetsIt && (vote.Always || noticePossible)
 }
 
-// Ended reports whether the peer or the witness has confirmed that the vote g no longer counts, and for how much longer a permission from
-// it may last. A member confirms that by naming this node's current run, which is one start of its daemon, in its reports.
+// Ended reports whether the peer or the witness has confirmed that g, the vote of this node's earlier run, no longer counts. A member
+// confirms that by listing this node's current run in its reports.
+//
+// remaining is how much longer the peer may still hold by a permission that it has already got from the vote. Such a permission lasts for
+// at most g.Bind.
 func (p *Pair) Ended(g Given) (remaining time.Duration, ended bool) {
 	peer := p.reports[g.To.Name]
 	if peer.From == g.To.Member { // another machine of that name cannot speak for the one that has the vote
 		released := p.runOf(p.self.Name, peer.Parting) == p.self.Run
 		switch {
-		case peer.Run == 0: // the peer counts no parting votes now, but its previous run may have
+		case peer.Run == 0: // the peer takes no part in parting votes now, but its previous run may have used this one
 			return g.Bind, true
-		case released && peer.Run == g.To.Start: // the run that got the vote knows that nothing rests on it
+		case released && peer.Run == g.To.Start: // To.Start is the run that got the vote, which knows that nothing rests on it any more
 			return 0, true
-		case released: // it has restarted, and does not know what its previous run got by the vote
+		case released: // the peer may have restarted, and cannot know what an earlier run got from the vote
 			return g.Bind, true
 		}
 	}
 	w := p.Witness()
-	// If a running witness already names this run, its notice can no longer name the run that left the vote, so the vote cannot take
-	// effect. That does not hold for a witness that is stopping, which may have sent the notice, or for a vote with Always, which needs no
-	// notice.
+	// Once a running witness lists this node's current run, its notice can no longer confirm the vote of an earlier run. A witness that is
+	// stopping proves nothing, because it may have sent that notice already.
 	noticeRuledOut := !w.Stopping && p.runOf(p.self.Name, w.Parting) == p.self.Run
 	return g.Bind, noticeRuledOut && !g.Always
 }

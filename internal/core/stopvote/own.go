@@ -20,7 +20,7 @@ const exitWithin = time.Second
 // Given is a parting vote that this node has left, in the form that is stored on disk. The zero Given means that there is none.
 type Given struct {
 	arbiter.PartingVote
-	To Debt // the node that has it, and the run to which it was given
+	To Debt // the node that has the vote; To.Start is the run of that node to which it was given, or 0 if that is not known
 }
 
 // OwnVote tracks a parting vote that this node leaves at a clean shutdown, by which its peer can keep holding while the witness is

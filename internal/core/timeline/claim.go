@@ -46,7 +46,7 @@ func tellOfClaim(entries []*Entry, runs spans) []status.Event {
 	takesAfterReleases(entries)
 	s := claimStory{runs: runs}
 	// A release or a lost holder that is soon followed by a take is not shown by itself, because the event for the take describes the whole
-	// move.
+	// move. A lost holder gets twice the time, because its entry is dated back to its last sign of life, and a failover takes seconds.
 	for i, e := range entries {
 		switch e.What { //nolint:exhaustive // the others are told as they are
 		case status.Holds:

@@ -83,10 +83,11 @@ func (c Cluster) ResetBy(claim Claim, timeout time.Duration) time.Time {
 		return later(claim.Permitted, claim.Grace).Add(claim.GuardLimit + c.Timing.Late)
 	case claim.MayRun && !claim.Held:
 		// This mode has no permissions, so no other node waits for these services. But the claim has been released, and if they cannot be
-		// stopped, the reset stops them.
+		// stopped, the reset stops them. Half a timeout is added as a margin, so that a stop which takes all of GuardLimit causes no reset.
 		return later(claim.Released, claim.Grace).Add(claim.GuardLimit + timeout/2)
 	case claim.Held && c.Permits:
-		// The gate silences the addresses, so there is no hurry. A node that holds without permission is stuck, and gets no more pets.
+		// No service runs, and the gate silences the addresses, so there is no hurry. The device is petted until the permission ends, and
+		// resets the host one timeout later. A node that still holds by then is stuck.
 		return claim.Permitted.Add(timeout)
 	}
 	return time.Time{}
