@@ -17,9 +17,7 @@ import (
 // a guard is the configuration block of one service. A check has the name of its guard.
 //
 // A monitor holds the state of one check. For a try, m.Of names the holder that it tests, and m.Of.Own says that this is the node itself.
-// The holder's own request never crosses the network, so a backup that gets an answer "contradicts" its failure. LosesRequests means that a
-// backup's requests only time out now and then, which suggests packet loss. currentTry returns nil unless there is a usable result about
-// the present holder.
+// The holder's own request never crosses the network, so a backup that gets an answer "contradicts" the holder's failure.
 
 // targetOf returns the address or URL that a check tests, in the form shown to operators.
 func targetOf(c healthcheck.Check) string {
@@ -36,8 +34,9 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 		return arbiter.Answers, ""
 	case m.Of.Own && m.Contradicted():
 		return arbiter.NotChecked, wording.OwnRequestMisleads.String()
-	// The latest request was answered, although more answers are needed before the check passes. It is reported as answering all the same,
-	// because a holder whose own requests fail moves the VIP unless some backup gets an answer.
+	// LosesRequests says that this backup's requests time out only now and then, which suggests packet loss. In this case the latest
+	// request was answered, although more answers are needed before the check passes. It is reported as answering all the same, because a
+	// holder whose own requests fail moves the VIP unless some backup gets an answer.
 	case m.LosesRequests() && m.State == healthcheck.Recovering:
 		return arbiter.Answers, ""
 	case m.LosesRequests():
@@ -57,7 +56,8 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 // triedVIPs returns this node's results for the VIPs that other nodes hold, for its report.
 func (n *Node) triedVIPs(now time.Time) (all []arbiter.TriedVIP) {
 	for _, m := range n.health.Monitors() {
-		// m.Claim is set only for a try, so the checks of this node's own service are skipped.
+		// m.Claim is set only for a try, so the checks of this node's own service are skipped. currentTry returns nil unless there is a
+		// usable result about the present holder.
 		if c := n.claims[m.Claim]; c != nil && !m.Of.Own && c.at(now).currentTry(m.Check) != nil {
 			result, why := resultOf(m)
 			all = append(all, arbiter.TriedVIP{
@@ -68,7 +68,8 @@ func (n *Node) triedVIPs(now time.Time) (all []arbiter.TriedVIP) {
 	return all
 }
 
-// peersTries returns the results that the reachable peers report for the claim's VIPs.
+// peersTries returns the results that the reachable peers report for the claim's VIPs. The age of a result is its age when the peer made
+// the report, plus the age of that report here, so that the two nodes' clocks are never compared.
 func (s claimView) peersTries() (all []status.Check) {
 	for _, name := range s.n.peers.nodes {
 		p := s.n.peers.by[name]

@@ -15,9 +15,7 @@ import (
 // sources can disagree for a moment, so they are used in order of reliability: the nodes' own reports, then the record at the witness or
 // in the bucket, and last the VRRP adverts. Permission to hold never depends on the result.
 //
-// A claimView is a claim at one instant. A token is a number that grows with each new holder. A tenure is what the history remembers of the
-// last holder: gone is since when nobody has held the claim, let says that the holder released it itself, and noted is when this node
-// noticed that.
+// A claimView is a claim at one instant, and a token is a number that grows with each new holder.
 
 // holderSign is the latest evidence of who holds a claim.
 type holderSign struct {
@@ -78,7 +76,11 @@ func (s claimView) knownHolder() (seen holderSign) {
 // confirm reports whether the evidence is strong enough to enter a holder in the history. A node's own word is the most reliable. Adverts
 // and records can outlive a holding: after n1 has died, the witness still names it, and the history must not show that as n1's return. So
 // they count only if they are not older than what is known of the last holder, and a record only once it has been seen to be renewed.
+//
+// The tenure t is what the history remembers of the last holder. t.gone is since when nobody has held the claim, and is zero while that
+// holder still has it.
 func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
+	// t.let says that the last holder released the claim itself, and t.noted is when this node noticed that.
 	releasedSince := seen.name == t.holder && t.let && !seen.sign.After(t.noted)
 	switch {
 	case seen.name == "":
@@ -93,8 +95,8 @@ func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
 	case seen.by == byAdvert:
 		return true
 	}
-	// What remains is a record at the witness or in the bucket. t.record is that record as this node first saw it, and a later renewal time
-	// (sign) shows that its holder is alive.
+	// What remains is a record at the witness or in the bucket. t.record is that record as this node first saw it. If the time of its last
+	// renewal (sign) has advanced since, its holder is alive.
 	sameRecord := t.record.name == seen.name && t.record.token == seen.token
 	interrupted := seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait // t.record is too old to compare with
 	if !sameRecord || interrupted {

@@ -15,10 +15,11 @@ import (
 // This file fills in the "what if" part of the status for a claim (a group of VIPs and services that move together). It simulates the
 // loss of each member in turn with forecast.after, and picks the phrase that describes the result. No decision depends on it.
 //
-// The holder is the node that has the claim, and the giver is one that has removed the VIPs and is still stopping its services. In an
-// outcome, blocked says why a node would not hold the claim, and shoots says that it would first have a fence agent power the old holder
-// off. Mode.Permits is true in the modes that prevent split brain by permissions, and Mode.ByEvidence in mode veto, which only asks the
-// peers and the link.
+// The holder is the node that has the claim, and the giver is one that has removed the VIPs and is still stopping its services.
+//
+// f.after(node, holds, lost...) returns the outcome for one node, where holds says whether that node has the claim before the loss. In the
+// outcome, blocked says why the node would not hold the claim afterwards, and shoots says that it would first have a fence agent power the
+// old holder off.
 
 // candidateOf converts a possible next holder to the form that the status shows.
 func candidateOf(n readiness.Node) status.Candidate {
@@ -84,7 +85,8 @@ func (f forecast) ofThisNode(lost []string) wording.Phrase {
 	switch {
 	case !f.present.Holding && o.blocked.Code != "":
 		return wording.WouldNotTake(self, o.blocked.Text)
-	// Without permissions or a fence agent, nothing ensures that an unreachable holder has really let go.
+	// Permits is true in the modes in which a node needs permission to hold. Without permissions or a fence agent, nothing ensures that an
+	// unreachable holder has really let go.
 	case !f.present.Holding && !o.shoots && !mode.Permits():
 		return wording.EvenFromLiveHolder(f.takes(self, o))
 	case !f.present.Holding && mode.Permits():
@@ -93,6 +95,7 @@ func (f forecast) ofThisNode(lost []string) wording.Phrase {
 		return f.takes(self, o)
 	case o.blocked.Code != "" || mode.Permits():
 		return f.keeps(self, o)
+	// This is mode veto, in which a node only asks its peers and the link whether the claim has a holder.
 	case mode.ByEvidence():
 		return wording.PeerIsolationDecides(f.keeps(self, o))
 	}

@@ -69,12 +69,13 @@ func (s claimView) outranksByReports() bool {
 // preemptAfter returns how long VRRP leaves the claim to a master of lower priority.
 func (in *instance) preemptAfter() time.Duration {
 	if in.cfg.VRRP.InitialMaster {
-		return in.machine.MasterDownInterval() // as in package vrrp
+		return in.machine.MasterDownInterval() // with `state MASTER`, package vrrp ignores preempt_delay too
 	}
 	return in.cfg.VRRP.PreemptDelay + in.machine.MasterDownInterval()
 }
 
-// hearsAdverts reports whether the holder's adverts arrive on time.
+// hearsAdverts reports whether the holder's adverts arrive on time. The limit is half of the master-down interval, so a gap shows well
+// before VRRP would declare the master dead.
 func (s claimView) hearsAdverts(in *instance) bool {
 	return s.early(in.machine.MasterHeard().Add(in.machine.MasterDownInterval() / 2))
 }
@@ -85,7 +86,8 @@ func (s claimView) awaitsResult(in *instance) bool {
 	return awaited
 }
 
-// preemptAfter returns the shortest such wait among the claim's instances that may preempt, or 0 if none may.
+// preemptAfter returns the shortest time for which VRRP leaves the claim to a master of lower priority, among the claim's instances that
+// may preempt, or 0 if none may.
 func (c *claim) preemptAfter() (shortest time.Duration) {
 	for _, in := range c.instances {
 		isFirst := shortest == 0 || in.preemptAfter() < shortest

@@ -71,7 +71,8 @@ func (c *claim) prepares() bool {
 }
 
 // unprepared reports whether the holder, this node or a peer, is still starting the guards that come before the address. It sends no
-// adverts during that time, so their absence is not a fault.
+// adverts during that time, so their absence is not a fault. A peer in that phase reports that it holds the claim, while its VRRP state is
+// still BACKUP.
 func (s claimView) unprepared() bool {
 	return s.prepares() || s.peerThat(func(c arbiter.ClaimReport) bool { return c.Holds && c.State == vrrp.StateBackup.String() }) != ""
 }

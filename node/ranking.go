@@ -17,8 +17,11 @@ import (
 // A failing health check may only mean that the clients overload the service. A move would then take the load along, and the claim would go
 // back and forth. So if a check keeps failing on whichever node holds the claim, package damping makes the holder keep it for a while.
 //
-// A finding is one problem of a node, and a holder is "unfit" if it has one for which it should hand over. A claimView is a claim at one
-// instant. Mode.Consults is false only in plain VRRP, where the nodes exchange no reports, and so cannot be ranked.
+// A finding is one problem of a node, and a holder is "unfit" if it has one for which it should hand over. Guarded services are those that
+// solovip starts and stops.
+//
+// A claimView is a claim at one instant. Mode.Consults is false only in plain VRRP, where the nodes exchange no reports, and so cannot be
+// ranked.
 
 // ranking ranks all nodes for the claim. This node is judged by the report that it is about to send, as its peers will judge it.
 func (s claimView) ranking() readiness.Ranking {
@@ -156,6 +159,7 @@ func (s claimView) relief() (to string, why readiness.Finding) {
 	if m := s.failsAlone(better); m != nil { // name the check that the move will cure
 		return better.Name, healthFinding(m)
 	}
+	// Beside leaves out the failed checks that both nodes share, because those are not the reason for the move.
 	return better.Name, self.Beside(better.Checks).Unfit()
 }
 
@@ -170,11 +174,11 @@ func (c *claim) failsAlone(other readiness.Node) *healthcheck.Monitor {
 }
 
 // mayHandOver reports whether a voluntary handover is allowed and could finish. It is not allowed while an operator has paused the
-// guards.
+// supervision of the guarded services.
 func (s claimView) mayHandOver() bool {
 	// unstoppable gives a reason if the stop of the services could not be verified, in which case the claim could not be released.
 	servicesCanMove := s.services.PausedUntil.IsZero() && s.unstoppable().IsZero()
-	// If the witness may hold a lease of this node that the node does not know of, or has not recorded this holding yet, the successor
-	// would get no permission, and the VIP would be down.
+	// The successor would get no permission, and the VIP would be down, in two cases. This node may have a lease at the witness without
+	// knowing it (Doubtful), or the witness has not recorded this holding yet (Behind).
 	return servicesCanMove && !s.permission.Doubtful() && !s.permission.Behind(s.now)
 }

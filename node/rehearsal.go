@@ -57,6 +57,7 @@ type result struct {
 // rehearse starts the next test of the voters, and records the result of the previous one. A test that has only just begun to apply is
 // recorded as skipped, which starts its clock for staleAfter.
 func (n *Node) rehearse(now time.Time, checks []arbiter.Check) {
+	// On the first call there is no previous test of the voters, so that result counts as skipped.
 	voters := Rehearsed{Check: arbiter.CheckVoters, Skipped: n.rehearsal.checks == nil}
 	for _, check := range checks {
 		_, known := n.rehearsal.results[check]
@@ -66,7 +67,8 @@ func (n *Node) rehearse(now time.Time, checks []arbiter.Check) {
 		}
 	}
 	n.rehearsal.checks = checks
-	// late names a voter that did not answer the previous test question in time.
+	// late names a voter that did not answer the previous test question within half of the hold time, which is the longest that a real
+	// takeover waits for a vote.
 	late := n.keeper.Rehearse(now)
 	if late != "" {
 		voters.Err = wording.VoterLate(late, n.cfg.Timing.Hold/2).Err()

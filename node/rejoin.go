@@ -47,8 +47,8 @@ func (l *successionState) rejoin(now time.Time) {
 	if !needed || c.services.Rejoin.Runs() {
 		return
 	}
-	// A new record means a new primary to follow, so the pause after earlier failures no longer applies. last.At identifies the newest
-	// record, and rejoinsUpTo the one that the last attempt was for.
+	// A rejoin command that has failed is repeated only after a pause. But a new record means a new primary to follow, so Forget ends that
+	// pause. last.At identifies the newest record, and rejoinsUpTo the one that the last attempt was for.
 	if l.rejoinsUpTo != last.At {
 		l.rejoinsUpTo = last.At
 		c.services.Rejoin.Forget()

@@ -18,8 +18,7 @@ import (
 //
 // Guarded services are those that solovip starts and stops, and a guard is the configuration block of one. The machine Held has those that
 // run only on the holder, and Always those that run on every node. A service with roles is a database that Always runs and Held promotes to
-// primary. A "stray" is a service that somebody else has started. The services "on trial" are those whose start has a time limit, after
-// which another node gets the claim.
+// primary.
 
 // observation translates the event into the terms of package service.
 func (ev GuardsDone) observation() service.Observation {
@@ -60,7 +59,8 @@ func (ev GuardsDone) observation() service.Observation {
 func (s *services) done(now time.Time, ev GuardsDone) {
 	m := s.Of(ev.Always)
 	o := ev.observation()
-	// If clients have already waited for seconds and another node could take over, this failure uses up all remaining restarts.
+	// onTrial returns the services whose start has a time limit. If they fail after clients have already waited for seconds, and another
+	// node could take over, the failure uses up all remaining restarts (Final).
 	if o.Sign == service.Broken && m == s.onTrial() && s.c.at(now).tooLateToRestart() && s.hasBackup(now) {
 		o = o.Final(s.rules())
 	}
@@ -149,8 +149,10 @@ func (s *services) stopped(now time.Time, ev GuardsDone) {
 }
 
 // failed draws the consequences of a failure on the holder. early says that the failed guard starts before the VIP is added. Such a guard
-// is never restarted while clients can reach this host, so the first step records a failure that always ends the holding, although this
-// node may take the claim again. The second step leaves the claim to another node, if the restarts are used up and one would serve.
+// is never restarted while clients can reach this host, so its failure always ends the holding, although this node may take the claim
+// again.
+//
+// After any failure, the node leaves the claim to others if shouldGiveUp says so.
 func (s *services) failed(now time.Time, m *service.Machine, early bool) {
 	if early {
 		_, why := m.Failures()
@@ -174,8 +176,8 @@ func (s *services) shouldGiveUp(now time.Time, m *service.Machine, early bool) b
 	return usedUp && s.c.at(now).others() == readiness.Serving
 }
 
-// giveUp leaves the claim to a node that may run the services better. It only records the failure. That bars this node from the claim,
-// so the next evaluation of the claim releases it in an orderly way. In plain VRRP the wait does not grow with repeated failures,
+// giveUp leaves the claim to a node that may run the services better. It only records the failure. That bars this node from the claim for a
+// while, so the next evaluation of the claim releases it in an orderly way. In plain VRRP that time does not grow with repeated failures,
 // because the node cannot know whether another node exists.
 func (s *services) giveUp(now time.Time, m *service.Machine) {
 	s.c.n.tell(Warning, s.c.cfg.Name, wording.GivingUp, wording.Verbatim(m.Why()))

@@ -13,8 +13,10 @@ import (
 // once. They start only after the previous holder's have stopped, and are killed when the permission ends.
 //
 // A guard is the configuration block of one service. Some guards come early, which means that they start before the VIP is added, while the
-// claim "prepares". A service with roles is a database that Always runs and Held promotes to primary. c.damping remembers this node's
-// recent failures, and for how long it keeps away from the claim because of them. c.again(t) has the claim evaluated again at t.
+// claim "prepares". A service with roles is a database that Always runs and Held promotes to primary.
+//
+// c.damping remembers this node's recent failures, and for how long it keeps away from the claim because of them. c.again(t) has the claim
+// evaluated again at t.
 
 // services connects a claim with the state machines in package service. It derives their goal from the claim's phase and permission, and
 // turns their steps into actions. serviceresults.go handles the results.
@@ -160,7 +162,7 @@ func (s *services) reconcileHeld(now time.Time) {
 	l, leaves := c.phase.(*leaving)
 	// A release is forced if the permission had already ended when it began. The permission may also end during an orderly release.
 	to.Kill = leaves && (l.forced || !c.permission.Permitted(now))
-	// Unstopped means that an earlier stop could not be verified.
+	// Unstopped means that an earlier stop could not be verified, so a stop that begins now is a repetition.
 	repeats := s.Held.State() == service.Unstopped
 	step, again := s.StepHeld(now, s.rules(), to)
 	c.again(again)
@@ -168,6 +170,7 @@ func (s *services) reconcileHeld(now time.Time) {
 		s.grace.begin(now, step.Permitted, repeats)
 	}
 	s.order(step, false)
+	// An orderly stop may take long. watchGrace keeps the permission alive meanwhile, and has the services killed when their time is up.
 	s.watchGrace(now)
 	// Stateful.Guard is set if the members keep a record of who last ran the service, which they do with roles or stay_out.
 	if c.cfg.Stateful.Guard != "" {

@@ -16,10 +16,8 @@ import (
 // holder, and `always` the set that runs on every node.
 //
 // Guarded services are those that solovip starts and stops, and a guard is the configuration block of one. A service with roles is a
-// database that runs on every node, and is promoted to primary on the holder. For a machine of such services, Why is its last failure,
-// Doubt is a failed health check that does not count yet, and Blind says why solovip cannot tell whether they run. services.told is set
-// while another node may be running them under a different claim name, and servicesWait is true while the previous holder may still be
-// stopping them. s.early(t) reports whether t is still in the future.
+// database that runs on every node, and is promoted to primary on the holder. For either set, Why returns the last failure, and is empty if
+// there was none.
 
 // servicesOf returns the state of the claim's guarded services for the status.
 func (s claimView) servicesOf() status.Services {
@@ -34,8 +32,10 @@ func (s claimView) servicesOf() status.Services {
 			why := wording.ServiceUnseen(only.Unseen())
 			is.Guards = wording.Detailed(status.GuardsUnseen, why.String()).String()
 			is.Unseen = true
+		// told is set while another node may be running the services under a different claim name.
 		case s.is(Held) && !only.MayRun() && !s.services.told.IsZero():
 			is.Guards = wording.Detailed(is.Guards, s.services.told.String()).String()
+		// The previous holder may still be stopping its services, so these start at services.from at the latest.
 		case s.servicesWait():
 			left := s.services.from.Sub(s.now)
 			is.StartsInMS = left.Milliseconds()
@@ -53,6 +53,7 @@ func (s claimView) servicesOf() status.Services {
 	if s.cfg.Stateful.Roles && s.services.Held.Up() {
 		is.Role = string(arbiter.RolePrimary)
 	}
+	// s.early(t) reports whether t is still in the future.
 	if s.early(s.services.PausedUntil) {
 		is.PausedMS = s.services.PausedUntil.Sub(s.now).Milliseconds()
 		// Missed says that a service has failed during the pause, and has not been started again.
@@ -102,6 +103,7 @@ func (s claimView) serviceFacts() diagnose.Services {
 	endedInPause := s.is(Held) && s.services.Missed()
 	runsElsewhere := !s.services.told.IsZero()
 	stopsSlowly := s.is(Leaving) && only.MayRun() && !s.early(s.since.Add(slowAfter))
+	// Doubt is a failed health check that does not count yet, and Blind says why solovip cannot tell whether the services run.
 	doubt := cmp.Or(only.Doubt(), always.Doubt())
 	blind := cmp.Or(only.Blind(), always.Blind())
 	switch {

@@ -18,8 +18,8 @@ import (
 // and why it released the claim. Package timeline merges these entries from all members into the history that `solovip events` shows.
 //
 // The "outage" of a claim is the finding, or problem, which shows that this holder serves nobody. c.recorded is what the history last said
-// about the claim. A health check is Doubted after its first failures, and HealthRecovers after its first passes, until enough results in a
-// row agree.
+// about the claim. A health check changes between passing and failed only after enough results in a row. Until then, one that has begun to
+// fail is Doubted, and one that has begun to pass again has the finding HealthRecovers.
 
 // maxEntries limits how many entries are kept until Entries is called. Further ones are dropped. One step adds at most three per claim.
 const maxEntries = 4 * arbiter.MaxClaims
@@ -32,8 +32,8 @@ func Entries(n *Node) []timeline.Entry {
 	return entries
 }
 
-// Problems returns all problems that this node has found itself, including those that host returns. Its reports carry only the worst
-// ones.
+// Problems returns all problems that this node has found itself, including the problems of the machine, which the function host supplies.
+// Its reports carry only the worst ones.
 func Problems(n *Node, now time.Time, host func() []health.Problem) []health.Problem {
 	return slices.Concat(n.reports.ownProblems(now), Seen(n, now, host))
 }

@@ -19,14 +19,15 @@ import (
 // faults that a local check misses, such as a server that does not listen on the VIP. A claim is a group of VIPs and services that move
 // together, and a holding is one period in which one node has it.
 //
-// A failed try on a backup only shows in the status, because the fault may be the backup's own. The VIP moves only if it answers neither
-// its holder nor any backup. It then goes to one healthy node after the other until it answers, but to each only once per outage, so that
-// it does not circle forever.
+// A failed try on a backup moves nothing by itself, because the fault may be the backup's own. The holder tries its own VIP too, but that
+// request never crosses the network, so a backup that gets an answer "contradicts" the holder's failure. The VIP moves only if it answers
+// neither its holder nor any backup. It then goes to one healthy node after the other until it answers, but to each only once per outage,
+// so that it does not circle forever.
 //
-// A monitor holds the state of one check, and m.Of.Own says that it tests this node's own VIP. Such a request never crosses the network, so
-// a backup that gets an answer "contradicts" its failure. c.damping keeps the "trial", which is the record of how the VIPs answered when
-// this node last held them. A finding is a problem by which the nodes are ranked, and a guard is the configuration block that a check
-// belongs to. The mesh is the network over which the members exchange reports.
+// A monitor m holds the state of one check. m.Of is the holding that it tests, and m.Of.Own says that this node is the holder.
+//
+// Each node also keeps a "trial" (c.damping.Trial), which records how the VIPs answered when that node last held them. The nodes report
+// their trials to each other, so that a holder knows where a silent VIP has already been.
 
 // triesVIPs reports whether any check of the claim is sent to a VIP.
 func (c *claim) triesVIPs() bool {
@@ -42,19 +43,21 @@ func (n *Node) followHolders(now time.Time) {
 	}
 }
 
-// holdingToTry returns the holding whose VIP should answer the check, or the zero Holding if a try would prove nothing. That is so
-// during a move, while the services are starting, while this backup's own link is down, and while the holder already reports an outage.
+// holdingToTry returns the holding whose VIP should answer the check, or the zero Holding if a try would prove nothing. That is so during a
+// move, while the services are starting, while this backup's own link is down, and while the holder already reports an outage.
 func (s claimView) holdingToTry(check healthcheck.Check) healthcheck.Holding {
+	// A check is named after its guard, which is the configuration block of the service that it tests.
 	guard := check.Name
 	if s.is(Held) {
 		self := readiness.Node{Findings: s.localFindings(), Checks: s.checkResults()}
-		// ShouldAnswer is false if the holder has a known or suspected outage, of which a silent VIP would only be a symptom.
+		// ShouldAnswer is false if the holder has a known or suspected outage, of which a silent VIP would only be a symptom. It looks at
+		// the holder's findings, which are the problems by which nodes are ranked, and at its local check of the same service.
 		if !s.hasStartedOn(s.n.cfg.Name) || !self.ShouldAnswer(guard) {
 			return healthcheck.Holding{}
 		}
 		return healthcheck.Holding{Node: s.n.cfg.Name, Since: s.since.UnixMilli(), Own: true}
 	}
-	holder := s.peerThat(func(r arbiter.ClaimReport) bool { return r.Holds && r.Since != 0 }) // during a move no node has a Since
+	holder := s.peerThat(func(r arbiter.ClaimReport) bool { return r.Holds && r.Since != 0 }) // Since is 0 until the VIPs are up
 	// ownPort is set if a third party, such as the router, answers a peer but not this node, which shows that this node's port is dead.
 	_, ownPort := s.deadLink()
 	couldReach := s.is(Idle) && !s.linkIsDown() && ownPort.Code == ""
@@ -80,7 +83,8 @@ func (s claimView) holderLacks(said arbiter.ClaimReport, vip netip.Addr) bool {
 	return !slices.Contains(strings.Fields(said.Addresses), vip.String())
 }
 
-// hasStartedOn reports whether the guarded services run well on the holder, if there are any.
+// hasStartedOn reports whether the services that solovip starts and stops for the claim are running well on the holder. It returns true if
+// the claim has no such "guarded" services.
 func (s claimView) hasStartedOn(holder string) bool {
 	switch {
 	case !s.hasGuards():
@@ -99,7 +103,8 @@ func (c *claim) linkIsDown() bool {
 	})
 }
 
-// heardOnLink returns when this backup last heard the holder on the link of the VIP, or the zero time if it has lost contact there.
+// heardOnLink returns when this backup last heard the holder on the link of the VIP, or the zero time if it has lost contact there. The
+// best evidence is the mesh, over which the members exchange reports, if it uses that link. The next best is the VRRP adverts.
 func (s claimView) heardOnLink(m *healthcheck.Monitor) time.Time {
 	holder := s.n.peers.by[m.Of.Node]
 	onLink := slices.IndexFunc(s.instances, func(in *instance) bool { return in.cfg.Interface == m.Link })
@@ -107,11 +112,13 @@ func (s claimView) heardOnLink(m *healthcheck.Monitor) time.Time {
 	case holder == nil:
 		return time.Time{}
 	case s.isAdjacent(m):
-		return holder.direct // the mesh reaches the holder on this very link
-	// m.Adjacent is what isAdjacent said when the VIP last answered.
+		return holder.direct // the last message that no other member has relayed
+	// The mesh does not reach the holder on this link now, but did when the VIP last answered (m.Adjacent). So the link may be cut. Adverts
+	// would not disprove that, because they still arrive if only the other direction is cut.
 	case m.Adjacent:
-		return time.Time{} // the mesh used to reach it there; adverts can still arrive if the link is cut in one direction
-	case onLink < 0: // nothing but the requests uses that link
+		return time.Time{}
+	// Neither the mesh nor the claim's adverts use this link, so the holder's last report has to do, whichever way it came.
+	case onLink < 0:
 		return holder.seen
 	case s.hearsAdverts(s.instances[onLink]):
 		return s.instances[onLink].machine.MasterHeard()
@@ -129,12 +136,13 @@ func (s claimView) judgeTry(m *healthcheck.Monitor, result healthcheck.Failure) 
 	return result
 }
 
-// tryDone draws the conclusions from a result of a try. It has all claims evaluated again if the node's findings may have changed.
+// tryDone draws the conclusions from a result of a try. If the result may have changed this node's ranking, tryDone sets agenda.all, which
+// has all claims evaluated again.
 func (c *claim) tryDone(now time.Time, m *healthcheck.Monitor, before healthcheck.State) {
 	trial := c.damping.Trial()
 	switch {
 	case m.Of.Own:
-		// Compare lets the backups' results overrule this holder's own. agenda.all has all claims evaluated again.
+		// Compare lets the backups' results overrule this holder's own.
 		m.Compare(c.at(now).backupsOn(m.Check))
 		c.watchVIPs(now)
 		c.n.agenda.all = c.n.agenda.all || before.Failed() || m.State.Failed()
@@ -213,8 +221,8 @@ func vipFinding(m *healthcheck.Monitor) readiness.Finding {
 // nameOfTry returns what a check of a VIP is called in readiness.Results.
 func nameOfTry(check healthcheck.Check) string { return check.Name + "@" + targetOf(check) }
 
-// watchVIPs records how the VIPs answer on this holder. A VIP without a clear result keeps its previous one. If all answer, an earlier
-// failure on this node is forgotten.
+// watchVIPs records in the trial how the VIPs answer on this holder. A VIP without a clear result keeps its previous one. If all answer, an
+// earlier failure on this node is forgotten.
 func (c *claim) watchVIPs(now time.Time) {
 	var results readiness.Results
 	for _, check := range c.cfg.Checks {
@@ -225,14 +233,18 @@ func (c *claim) watchVIPs(now time.Time) {
 	}
 	c.damping.WatchVIPs(results)
 	allAnswer := len(results.NotPassing()) == 0
-	// With guarded services, the failure on record may be theirs, and only a steady run of them clears it.
+	// Proven clears the failures on record. With guarded services, the failure may have been theirs, and answering VIPs do not disprove it.
+	// Only a steady run of the services clears it then.
 	if allAnswer && !c.hasGuards() && c.damping.Trial().Failed != "" {
 		c.damping.Proven(now)
 	}
 }
 
-// markOfVIP returns whether a VIP of this holder answers, or Absent if that is unclear. A backup's result takes precedence over the
-// holder's own, because only the backup's request crosses the network.
+// markOfVIP returns the entry for a VIP in this holder's trial: Passes, Down, or Absent if the result is unclear. A backup's result takes
+// precedence over the holder's own, because only the backup's request crosses the network.
+//
+// Down does not move the claim; silentVIPs decides that. The mark matters later, when the VIP is silent on another holder, which then does
+// not hand the claim to this node.
 func (s claimView) markOfVIP(check healthcheck.Check) readiness.Mark {
 	m := s.n.health.Of(check)
 	backups := s.backupsOn(check)
@@ -275,7 +287,8 @@ func (s claimView) vipRelief() (to string, why readiness.Finding) {
 	return "", why
 }
 
-// endVIPTrial counts a holding that ends with a silent VIP as a failed trial, whatever has ended it.
+// endVIPTrial records a failure in the trial if a VIP is silent when the holding ends, whatever the reason for the release. The failure
+// delays the claim's return to this node.
 func (c *claim) endVIPTrial(now time.Time) {
 	if silent := c.at(now).silentVIPs(); len(silent) > 0 {
 		c.damping.FailVIP(now, vipFinding(silent[0]).String())

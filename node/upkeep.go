@@ -9,14 +9,13 @@ import (
 
 // This file keeps held claims (groups of VIPs and services) alive while the event loop is overloaded.
 //
-// Timed work normally happens in a Tick, which the loop sends only after it has handled the waiting events. On a slow host with hundreds
-// of claims that can take seconds, and permissions would expire in the meantime. So once the timer has been overdue for a quarter of a
-// renewal period, an ordinary event also does the urgent work of the held claims: renewals, gate deadlines, address lifetimes and
-// adverts. That extra work is called upkeep.
+// Timed work normally happens in a Tick, which the loop sends only after it has handled the waiting events. On a slow host with hundreds of
+// claims that can take seconds, and permissions would expire in the meantime. So once the timer has been overdue for a quarter of a renewal
+// period, an ordinary event also does the urgent work of the held claims: it renews their permissions, extends their gates and address
+// lifetimes, and sends adverts. That extra work is called upkeep.
 //
-// The gate is the kernel's packet filter, which silences a VIP when its permission expires. The agenda decides which claims a Step
-// evaluates. A claim "rests" if routine events cannot change anything for it, and is then "spared" the full evaluation. A permission comes
-// from a lease at the witness, whose renewal is a "swap", or else from the votes of the other nodes.
+// The gate is the kernel's packet filter, which silences a VIP when its permission expires. A permission comes from a lease at the witness,
+// or else from the votes of the other nodes. A Step is the handling of one event, and the agenda decides which claims it evaluates.
 
 // watchLag records how far the loop is behind its timer, and reports whether this Step has to do the upkeep.
 func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
@@ -71,7 +70,9 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 		// differs says that another node groups its VIPs differently, so that it may hold the same address under another claim's name.
 		case !rests(now, c) || n.reports.differs(): // it needs the full evaluation
 			a.note(c)
-		default: // it only needs its gate and its addresses extended
+		// The claim "rests", which means that routine events cannot change anything for it. It is spared the evaluation, and only gets its
+		// gate and its addresses extended.
+		default:
 			if h.extends(now, c) {
 				h.extend(now, c)
 			}
@@ -84,7 +85,8 @@ func (a *agenda) keepUp(now time.Time, n *Node) {
 // evaluated, and asks the other nodes for their votes instead. Hundreds of claims doing that would overload the loop further. Each claim is
 // still evaluated when its permission ends, so this cannot make the node hold for too long.
 func (a *agenda) awaitLeases(now time.Time, n *Node, ev Event) {
-	// failedSwaps counts the requests to the witness that have failed in a row. Each result adds one, and a success then resets the count.
+	// A swap is a request to the witness that renews the leases. failedSwaps counts those that have failed in a row. Each result adds one,
+	// and a success then resets the count.
 	if done, is := ev.(WitnessDone); is {
 		a.failedSwaps++
 		// Outcome.Done says that the witness has written the records. An answer without it has renewed nothing.

@@ -50,7 +50,8 @@ func (c *claim) hadHolder() bool {
 	return c.n.keeper.Needed() && (c.link.settled || !c.link.Word().IsZero())
 }
 
-// isVacant reports whether the claim has had a holder, and the nodes' own reports show that it has none now.
+// isVacant reports whether the claim has had a holder, and has none now. Either this node has dropped the claim itself and knows of no
+// later holder, or all peers have reported for vacantAfter that they do not hold it.
 func (s claimView) isVacant() bool {
 	if s.vacancy.dropped != 0 {
 		return true

@@ -9,9 +9,9 @@ import (
 // in mode veto. In other modes, the old holder keeps its permission until its services have stopped. Mode veto has no permission. So the
 // holder reports that its services are stopping, and the backup waits for as long as it hears that.
 //
-// The backup sets no limit of its own, because only the holder knows the stop timeouts, which may come from systemd units. When they are
-// over, the holder kills the services. It then ends the report even if the kill cannot be verified, so that the backup does not wait
-// forever.
+// The backup sets no limit of its own, because only the holder knows the stop timeouts, which may come from systemd units. When those
+// timeouts have expired, the holder kills the services. It then stops reporting the stop even if the kill cannot be verified, so that the
+// backup does not wait forever.
 //
 // Guarded services are those that solovip starts and stops. cfg.Overlap says that they may safely run on two nodes for a moment. A sight is
 // a claim at one instant.
@@ -22,7 +22,8 @@ func (c *claim) excludesByVeto() bool {
 	return c.n.cfg.Mode == arbiter.ModeVeto && c.cfg.Guarded && !c.cfg.Overlap
 }
 
-// stopsInTime reports whether this node is releasing the claim, and the first attempt to stop its services is under way.
+// stopsInTime reports whether this node is releasing the claim, and the first attempt to stop its services is under way. The result is the
+// field Stopping of this node's report. Later attempts do not count, because they may go on forever.
 func (c *claim) stopsInTime() bool {
 	return c.excludesByVeto() && c.is(Leaving) && c.services.Held.State() == service.Stopping && !c.services.grace.repeated
 }

@@ -17,8 +17,10 @@ import (
 // off: n1 says so, a fence agent finds it powered off, or an operator confirms that.
 //
 // Guarded services are those that solovip starts and stops, and GuardLimit is the longest time that killing them takes. A token is a number
-// that grows with each new holder. An "offer" is a peer's message that it has released the claim. It is "unsettled" if that peer was itself
-// still waiting for an earlier holder's services. Vouched means that this node holds by a forced takeover.
+// that grows with each new holder.
+//
+// An "offer" is a peer's message that it has released the claim. It is "unsettled" if that peer was itself still waiting for an earlier
+// holder's services.
 
 // formerWait is the state of a new holder's wait for the guarded services of an earlier holder.
 type formerWait struct {
@@ -63,6 +65,7 @@ func (p *power) done(off bool) {
 func (s *services) awaitFormer(now time.Time) {
 	s.from = now
 	s.logged = false
+	// Vouched means that this node holds by a forced takeover, for which an operator has just confirmed that nodes are off.
 	if !s.c.permission.Vouched(now) {
 		s.off = nil // a confirmation is for one takeover: the node may have been switched on since
 	}
@@ -158,6 +161,7 @@ func (s claimView) startsWhen() wording.Phrase {
 	if names := s.inDoubt(); len(names) > 0 {
 		who = wording.Verbatim(wording.AnyOf(names))
 	}
+	// The time is rounded up to whole seconds.
 	left := (s.services.from.Sub(s.now) + time.Second - 1).Truncate(time.Second)
 	return wording.StartsAtLatest(left, who.String())
 }

@@ -13,8 +13,10 @@ import (
 // store whom it has voted for, only how long its longest vote binds. After a start it stays out for that long.
 //
 // A run is one start of the daemon. The length of a vote is called its "bind", and Timing.Wait is the length that this node itself asks
-// for. A token is a number that grows with each new holder. A voter stores it before it votes, and the bind is written together with it.
-// k.Voting is true in mode quorum, where a majority decides. In mode lease, votes are only the fallback for an unreachable witness.
+// for.
+//
+// Before a member votes, it stores the candidate's token, which is a number that grows with each new holder. The bind goes to disk in the
+// same write.
 
 // binding tracks how long this member's votes bind it, in this run of the daemon and from earlier runs.
 type binding struct {
@@ -29,12 +31,14 @@ type binding struct {
 // inheritVotes makes this run honour the votes of the previous one, although it has forgotten who has them. It returns until when
 // this member may give no vote.
 func (k *Keeper) inheritVotes(now time.Time) time.Time {
-	// set.Witness says that this member is itself a witness, which votes but never holds a claim.
+	// k.Voting is true in mode quorum, where a majority decides. set.Witness says that this member is itself a witness, which votes but
+	// never holds a claim.
 	if k.Voting() || k.set.Witness {
 		return now.Add(max(k.bind, k.set.Timing.Wait)) // a second vote could complete a second majority
 	}
-	// In mode lease the member may vote at once, because a candidate needs the votes of all other nodes, and the node that got the old
-	// vote would refuse. But the member must not take a claim itself before the old vote has expired.
+	// In mode lease, votes are only the fallback for an unreachable witness. The member may vote at once, because a candidate needs the
+	// votes of all other nodes, and the node that got the old vote would refuse. But the member must not take a claim itself before the old
+	// vote has expired.
 	k.inherited = k.bind
 	k.keepQuiet()
 	return time.Time{}

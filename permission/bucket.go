@@ -20,10 +20,13 @@ import (
 // again. It wins only if nobody else has written in between.
 //
 // This file schedules the reads and writes, and decides whether the bucket may vote at all. bucketpermit.go has the part for each claim. A
-// claim is a resource group: VIPs and services that move together. An epoch is the version number of the cluster's list of members. A
-// "stamp" is the unique number of one write, and the nodes are "paired" once both have seen the same stamp, which proves that they use the
-// same object. The record in the object also says who last ran each stateful service, and is "whole" unless a deletion or a restore may
-// have lost some of that.
+// claim is a resource group: VIPs and services that move together. An epoch is the version number of the cluster's list of members.
+//
+// Each write has a unique number, its "stamp". The nodes are "paired" once both have seen the same stamp, which proves that they use the
+// same object.
+//
+// The record in the object also says who last ran each stateful service. It is "whole" unless a deletion or a restore may have lost some of
+// that.
 
 // AskBucket sends an operation to the bucket. Bucket.Done has to be called with the result.
 type AskBucket struct{ Operation bucket.Operation }
@@ -432,7 +435,7 @@ var errRefused = bucket.Trouble{
 	Next: "check the store, and any proxy or cache in front of it; then test them with `solovip witness setup`",
 }
 
-// learn handles a read that has found a new version of the object. It takes over the fencing tokens and the services' stop times in it, and
+// learn handles a read that has found a new version of the object. It adopts the fencing tokens and the services' stop times in it, and
 // notes whether the other node is renewing.
 func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	k := b.k
@@ -466,6 +469,8 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	// has renewed or taken a claim, as opposed to a bid or a mere test of the store.
 	seenRenewing := before.Version != "" && r.Purpose == bucket.Holds
 	if seenRenewing {
+		// since is when this node first knew of the record, which may have been from the peer's report, before this read. The renewal is
+		// dated to that time, but at most half a write interval back.
 		_, since := b.pacer.Object()
 		b.seen.renewed = later(since, now.Add(-bucket.WriteEvery/2))
 	}

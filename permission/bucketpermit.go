@@ -20,8 +20,9 @@ import (
 // write serves all claims.
 //
 // A claim is "busy" while this node has it or is taking it. c.ordinary is its permission from votes or the bucket, as opposed to a forced
-// takeover. c.Bound says whether this node has voted for the other one, and c.Lapsed when that vote expires. A successful write permits for
-// bucket.Hold, and a holder turns to the bucket when only bucket.Margin of its permission is left.
+// takeover.
+//
+// A successful write permits for bucket.Hold, and a holder turns to the bucket when only bucket.Margin of its permission is left.
 
 // bucketPermit is the state of one claim's permission from the bucket.
 type bucketPermit struct {
@@ -29,7 +30,7 @@ type bucketPermit struct {
 	b      *Bucket
 	c      *Claim
 	linger time.Time // until when a node that is shutting down waits for its successor
-	// Since is when this node began to ask for the claim or to hold it. It is zero after a release, or a vote for the other node.
+	// since is when this node began to ask for the claim or to hold it. It is zero after a release, or a vote for the other node.
 	since time.Time
 	until time.Time     // when the permission by the bucket ends
 	token arbiter.Token // the token of the holding, or the one with which a write has permitted a takeover
@@ -62,6 +63,7 @@ func (b *Bucket) silent(now time.Time) bool {
 // the two waits overlap and the failover is faster. It returns when to call it again, or the zero time if there is no hurry.
 func (p *bucketPermit) Foresee(now time.Time) time.Time {
 	b := p.b
+	// lapse is when this node's last vote for the other node expires.
 	lapse := p.c.Lapsed()
 	switch {
 	case b.peer() == nil || !now.Before(lapse): // there is no pair, or the vote has expired and Obtain asks instead
@@ -115,6 +117,7 @@ func (p *bucketPermit) RenewAt(now, _ time.Time) time.Time {
 	if !due.After(now) {
 		due = now.Add(demandEvery)
 	}
+	// The next round of votes may be overdue already. The millisecond keeps the result in the future in that case.
 	return earliest(due, later(p.c.votes.ballot.Asked().Add(p.c.k.set.Timing.Renew), now.Add(time.Millisecond)))
 }
 
@@ -241,11 +244,11 @@ func (p *bucketPermit) request(now time.Time, waited bool) (request, bool) {
 	switch {
 	case p.since.IsZero(): // this node does not want it
 		return request{}, false
-	case p.c.busy && p.token == 0: // the holding has not told its token yet
+	case p.c.busy && p.token == 0: // Renew has not been called with the holding's token yet
 		return request{}, false
 	case p.renewable(now):
 		return request{token: p.token, has: p.c.has}, true
-	case !waited || p.c.Bound(now) != arbiter.Bond{}: // the other node may still hold, by its last write or by this node's vote
+	case !waited || p.c.Bound(now) != arbiter.Bond{}: // the other node may still hold, by its last write or by this node's vote (Bound)
 		return request{}, false
 	case p.c.busy: // a forced takeover gets an ordinary permission, with the token that it has
 		return request{p.token, p.c.has, true}, !p.c.tokens.Superseded(p.token)
@@ -278,7 +281,8 @@ func (b *Bucket) written(now time.Time, out bucket.Outcome) {
 		}
 		// The permission counts from when the write was sent, because the other node's wait may have begun before the answer arrived here.
 		c.bucket.until = out.Sent.Add(bucket.Hold)
-		// The list of members must not change during the permission, because a majority of a new list would not consult the bucket.
+		// The list of members must not change during the permission, because a majority of a new list would not consult the bucket. The
+		// freeze lasts for bucket.Wait from the write, which is as long as the other node would wait before a takeover.
 		b.k.agreement.FreezeUntil(c.bucket.until.Add(bucket.Wait - bucket.Hold))
 		if !c.busy {
 			c.bucket.token = o.token

@@ -30,8 +30,9 @@ func (c *Claim) FormerMayRun(now time.Time, limit time.Duration, offered bool) b
 	// services could be running. Owing reports whether a node that got this node's vote has not announced its release yet.
 	_, leaseUnreleased := k.lease.TakenFrom(c.name)
 	voteUnreleased := k.promises.Owing(c.name) // the witness does not know of a holding by votes
-	// Two things can hide an earlier holder: a restart makes this node forget whom it has voted for, and a witness that was restored
-	// from a backup does not know the latest holdings.
+	// Two things can hide an earlier holder: a restart makes this node forget whom it has voted for, and a witness that was restored from a
+	// backup does not know the latest holdings. A forgotten vote lasts for up to Wait, and its holder then needs up to limit to stop the
+	// services.
 	justStarted := now.Sub(k.started) < k.configured().Wait+limit
 	historyLost := justStarted || witness.Forgotten(k.lease.Lease, now, limit)
 	holderUnknown := historyLost && !offered // a node that offers the claim was its last holder

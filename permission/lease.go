@@ -233,7 +233,8 @@ func (l *lease) Renew(now time.Time, h grant.Holding) grant.Holding {
 		return h
 	}
 	// A witness that answers is not enough: if the lease is close to its end, for example because the answers come too late, the node asks
-	// for votes as well, so that it does not lose the claim.
+	// for votes as well, so that it does not lose the claim. It begins when less than two renewal periods are left, so that the votes can
+	// arrive in time.
 	h.Granted = g.Token
 	h.Enough = !l.source.silent(now) && g.Until.Sub(now) >= 2*l.c.k.set.Timing.Renew
 	return h

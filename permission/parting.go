@@ -16,12 +16,18 @@ import (
 //
 // In a cluster of two nodes and a witness, an operator may reboot the backup and the witness together. The holder would then have no voter
 // left, and drop its VIPs. So a node that shuts down cleanly leaves a "parting vote", with which its peer can keep its claims for a limited
-// time. A claim is a resource group: VIPs and services that move together. The witness's last report before its own shutdown, the "notice",
-// puts that vote into force.
+// time. A claim is a resource group: VIPs and services that move together.
 //
-// The price is that the node takes no claim after its restart until the vote has ended, because the peer may still hold by it. A "run" is
-// one start of the daemon. A vote is "out" while a permission may still depend on it. A vote counts for the time For, and each permission
-// that the peer gets from it lasts for at most Bind. A vote with Always is configured to need no notice.
+// The price is that the node takes no claim after its restart until the vote has ended, because the peer may still hold by it. A running
+// witness can end that wait early, without the peer's knowledge. So the peer may use the vote only after the "notice", which is the
+// witness's last report before its own shutdown. A vote that is configured with Always needs no notice, and in return the witness cannot
+// end it.
+//
+// A vote counts for the time For, and each permission that the peer gets from it lasts for at most Bind. The vote is "out" while a
+// permission may still depend on it.
+//
+// k.ownVote is the vote that this node has left, and k.pair has the peer's vote and the witness's notice. A "run" is one start of the
+// daemon.
 
 // PartingFor is how long a parting vote counts by default, which is enough for a reboot.
 const PartingFor = 5 * time.Minute
@@ -236,6 +242,8 @@ func (k *Keeper) ownVoteBar(now time.Time) arbiter.Reason {
 	vote := k.ownVote.Earlier()
 	peer := vote.To.Name
 	left := secondsUntil(now, k.ownVote.FreeAt())
+	// Once the vote's end is confirmed, at most Bind is left, and the extra second allows for the rounding of left. A reachable peer will
+	// give that confirmation soon.
 	endsSoon := k.ownVote.FreeAt().IsZero() || left <= vote.Bind+time.Second || k.agreement.Reachable(now, peer)
 	// The code of the reason tells the status whether the wait is nearly over (ReasonWaiting) or may need an operator (ReasonManual).
 	if endsSoon {

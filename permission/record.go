@@ -19,7 +19,9 @@ func (l *leases) noteOutlasting(now time.Time) {
 	k := l.k
 	own := k.configured().Wait
 	longest := l.LongestWait()
+	// A change of the members has to wait out the slowest node too.
 	k.agreement.ExtendWait(longest)
+	// A stored value of 0 means that no node is slower than this one.
 	if longest <= own {
 		longest = 0
 	}

@@ -176,7 +176,7 @@ func modesDiffer(agreed arbiter.Members, file arbiter.Mode) string {
 		agreed.Mode, agreed.Epoch, file, ModeBack(agreed.Mode, file))
 }
 
-// ModeBack returns the edit that brings a configuration with the mode file back to the mode that the members have agreed on.
+// ModeBack tells an operator how to edit a configuration so that it sets the agreed mode again. file is the mode that it sets now.
 func ModeBack(agreed, file arbiter.Mode) string {
 	switch {
 	case file == arbiter.ModeVRRP && agreed == arbiter.ModeLease:

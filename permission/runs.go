@@ -17,8 +17,10 @@ import (
 // would otherwise take back a confirmation.
 //
 // Each record is kept under the name of the service's guard, which is its configuration block. A "run" is one holder's time with the
-// service, and a mark identifies its record. The bucket is an object store that a pair of nodes can use as its third voter. A member's copy
-// is "whole" unless a new disk may have lost some records.
+// service, and a mark identifies its record.
+//
+// The bucket is an object store that a pair of nodes can use as its third voter. A member's copy is "whole" unless a new disk may have lost
+// some records.
 
 // StoreRuns writes the records to disk. Runs.Stored has to be called with the result.
 type StoreRuns struct{ Kept succession.Kept }
@@ -167,7 +169,8 @@ type Inquiry struct {
 	began, asked time.Time
 }
 
-// The requests of an Inquiry follow each other quickly at first, because clients wait.
+// The requests of an Inquiry follow each other quickly at first, because clients wait. The pause between two requests is a quarter of the
+// time that the Inquiry has taken so far, within these limits.
 const (
 	inquireSoonest = 20 * time.Millisecond
 	inquireLatest  = 200 * time.Millisecond

@@ -16,14 +16,24 @@ import (
 	"github.com/solovip/solovip/node"
 )
 
-// guards adds a claim's guarded services.
+// This file translates the guard blocks of the configuration. A guard describes one service that solovip starts and stops for a claim,
+// which is a group of VIPs and services that move together.
+//
+// A service normally runs only on the claim's holder. With `run_on always` (Always) it runs on every node. A service with roles, such as a
+// database, is both: its server runs on every node, and the holder promotes it to primary.
+
+// guards adds a claim's guards to its settings. set gets what the daemon needs to run each service, and c gets the summary by which package
+// node decides.
 func (s *Settings) guards(c *node.ClaimConfig, set *Claim) {
 	for _, g := range inOrder(s.Config.Guards, c.Name) {
 		one := service(g)
+		// The version is a digest of the settings that a reload cannot change while the service runs.
 		c.Guards, c.GuardVersions = append(c.Guards, g.Name), append(c.GuardVersions, version(g.Always, g.Stateful.StayOut, guard.Fixed([]guard.Config{one})))
+		// Restarts is -1 if there is no limit, which corresponds to a GuardTries of 0.
 		if tries := g.Restarts + 1; tries > 0 && (c.GuardTries == 0 || tries < c.GuardTries) {
 			c.GuardTries = tries // all are restarted together, so the smallest number counts
 		}
+		// Given says which timeouts the block sets explicitly.
 		if c.GuardTimed = c.GuardTimed || g.Given.Start; g.Always || g.HasRoles() {
 			c.GuardedAlways = true
 			set.Always = append(set.Always, one)
@@ -33,21 +43,27 @@ func (s *Settings) guards(c *node.ClaimConfig, set *Claim) {
 		}
 		is := &c.Stateful
 		is.Early, is.Roles = is.Early || g.Stateful.BeforeAddress, is.Roles || g.HasRoles()
+		// With a resource agent that needs Pacemaker, nothing shows that a replica follows the primary. Alone makes each holder mark the
+		// other nodes' data as outdated.
 		is.Alone = is.Alone || g.Stateful.Pacemaker != ""
+		// The members record who last ran the services under the name of one guard: one with stay_out, or else the first with roles.
 		if g.Stateful.StayOut || g.HasRoles() && is.Guard == "" {
 			is.Guard, is.StayOut, is.Rejoin = g.Name, g.Stateful.StayOut, len(g.Stateful.Rejoin.Args) > 0
 		}
-		c.Overlap = g.MayOverlap && (c.Overlap || !c.Guarded) // they start together, so all have to allow it
+		// The services start together, so they may overlap with the previous holder's only if all allow it. c.Guarded is still false for
+		// the first of them.
+		c.Overlap = g.MayOverlap && (c.Overlap || !c.Guarded)
 		c.Guarded, c.Services = true, append(c.Services, identity(g, s.Config.Cluster)...)
 		if fromFile := g.KillTimeout > 0; fromFile && g.HasRoles() && !g.Given.Start {
-			one.StartTimeout = guard.NoLimit // the node limits the promotion, while another one could serve
+			one.StartTimeout = guard.NoLimit // package node cuts a slow promotion short, but only if another node could serve
 		}
 		set.Guards = append(set.Guards, one)
 	}
 	c.GuardLimit, c.GuardKill = stopTimes(set.Guards)
 }
 
-// inOrder returns the guards of a claim in the order of their start: that of the file, but those before the address first.
+// inOrder returns the guards of a claim in the order in which they start: first those that start before the VIP is added, and then the
+// others. Each group keeps the order of the configuration file.
 func inOrder(all []config.Guard, claim string) []config.Guard {
 	var early, late []config.Guard
 	for _, g := range all {
@@ -62,8 +78,11 @@ func inOrder(all []config.Guard, claim string) []config.Guard {
 	return append(early, late...)
 }
 
-// stopTimes returns how long the services take to stop when the permission has ended, and the longest kill_timeout. Those that have
-// one are killed all at once. The others are stopped one after the other.
+// stopTimes returns how long the services take to stop once this node's permission to hold the claim has ended, and the longest
+// kill_timeout. After a failover, the next holder waits for limit before it starts its own services.
+//
+// For a service with a Grace, StopTimeout is its kill_timeout (see service). Such services are killed all at once, so only the longest time
+// counts. The others are stopped one after the other, so their times add up.
 func stopTimes(all []guard.Config) (limit, kill time.Duration) {
 	for _, g := range all {
 		if g.Grace > 0 {
@@ -81,9 +100,10 @@ func stopTimes(all []guard.Config) (limit, kill time.Duration) {
 // guardKill is how long the kernel may take to end a killed service.
 const guardKill = 500 * time.Millisecond
 
-// identity returns the names by which nodes recognise that they guard the same service: the unit, or the name of the guard
-// and a digest of its commands, because another file may have given the guard another name. If the commands start a unit,
-// its name is among them, because another file may guard the unit itself.
+// identity returns the names by which nodes recognise that they guard the same service, even if their configurations differ. A systemd
+// service is known by its unit. A service with a start command is known by its guard's name and also by a digest of that command, because
+// another node may call the guard differently. If the command starts a unit, the unit's name is added, because another node may guard that
+// unit directly.
 func identity(g config.Guard, c *config.Cluster) []string {
 	switch {
 	case g.Systemd != "":
@@ -99,7 +119,8 @@ func identity(g config.Guard, c *config.Cluster) []string {
 	return names
 }
 
-// neutral takes the names and addresses of the cluster's nodes out of a command: each node may have its own there.
+// neutral replaces the names and addresses of the cluster's nodes in a command with "%". Each node may have its own name or address there,
+// and the digest has to be the same on all of them.
 func neutral(command string, c *config.Cluster) string {
 	if c == nil {
 		return command
@@ -108,15 +129,15 @@ func neutral(command string, c *config.Cluster) string {
 	for _, n := range c.Nodes {
 		hosts = append(hosts, regexp.QuoteMeta(n.Name), regexp.QuoteMeta(n.Addr.String()))
 	}
-	slices.SortFunc(hosts, func(a, b string) int { return len(b) - len(a) }) // lb-10 before lb-1
+	slices.SortFunc(hosts, func(a, b string) int { return len(b) - len(a) }) // longest first, so that "lb" does not match in "lb-1"
 	return regexp.MustCompile(`\b(`+strings.Join(hosts, "|")+`)\b`).ReplaceAllString(command, "%")
 }
 
 // starters are the programs that start units.
 var starters = []string{"systemctl", "service", "invoke-rc.d"} //nolint:gochecknoglobals // a table
 
-// startedUnit returns the systemd unit that a command starts, as `systemctl start nginx` or `service nginx start`, also
-// through env or a shell; empty: none.
+// startedUnit returns the systemd unit that a command starts, or "" if it starts none. It recognises forms such as `systemctl start nginx`
+// and `service nginx start`, even behind env or a shell.
 func startedUnit(args []string) string {
 	words := slices.DeleteFunc(strings.Fields(strings.Join(args, " ")), func(a string) bool { return strings.HasPrefix(a, "-") })
 	at := slices.IndexFunc(words, func(a string) bool { return slices.Contains(starters, filepath.Base(a)) })
@@ -160,14 +181,18 @@ func service(g config.Guard) guard.Config {
 		}
 	}
 	if g.KillTimeout == 0 {
-		return c // not read from a file: its maker knows one time only
+		return c // the parser always sets KillTimeout, so a program has built this guard, and its timeouts are used as given
 	}
+	// Without a start_timeout, a unit is limited only by its own timeout, and a command gets systemd's default (Patience).
 	if !g.Given.Start {
 		if c.StartTimeout = guard.Patience; g.Systemd != "" {
 			c.StartTimeout = guard.NoLimit
 		}
 	}
-	switch { // a stop_timeout without a kill_timeout is both
+	// A stop has two limits. Grace applies while this node still has permission to hold the claim, and comes from stop_timeout. StopTimeout
+	// applies once the permission has ended, and comes from kill_timeout. If the block sets only stop_timeout, Grace stays 0, and that one
+	// timeout applies in both cases.
+	switch {
 	case !g.Given.Stop:
 		c.Grace, c.StopTimeout = guard.NoLimit, g.KillTimeout
 	case g.Given.Kill:
