@@ -164,7 +164,8 @@ func (a *Agreement) Reset() arbiter.Members {
 const resetGap = 1000
 
 // resetEpoch returns the epoch for a Reset. It depends on this member's address, so that two members which are reset while they cannot
-// reach each other get different epochs. When they meet again, the higher one wins.
+// reach each other get different epochs. When they meet again, the higher one wins. The epochs can be equal only if the last two bytes of
+// the addresses differ by a multiple of resetGap, which takes members outside one /23 network.
 func (a *Agreement) resetEpoch() uint64 {
 	self, _ := a.file.Member(a.self)
 	ip := self.Address.As16()
