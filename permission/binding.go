@@ -20,12 +20,12 @@ import (
 
 // binding tracks how long this member's votes bind it, in this run of the daemon and from earlier runs.
 type binding struct {
-	promises  *Promises     // nil before Start
-	bind      time.Duration // the longest vote of any run that is recorded on disk
-	inherited time.Duration // the value of bind at the start, in mode lease
-	lost      bool          // the disk has lost its record of the votes of earlier runs
-	bound     time.Duration // the longest vote of this run that is recorded on disk; see StoreToken
-	ahead     ahead
+	promises      *Promises     // nil before Start
+	storedAnyRun  time.Duration // the longest vote of any run that is recorded on disk
+	inherited     time.Duration // the value of storedAnyRun at the start, in mode lease
+	diskLostVotes bool          // the disk has lost its record of the votes of earlier runs
+	storedThisRun time.Duration // the longest vote of this run that is recorded on disk; see StoreToken
+	ahead         ahead
 }
 
 // inheritVotes makes this run honour the votes of the previous one, although it has forgotten who has them. It returns until when
@@ -34,12 +34,12 @@ func (k *Keeper) inheritVotes(now time.Time) time.Time {
 	// k.Voting is true in mode quorum, where a majority decides. set.Witness says that this member is itself a witness, which votes but
 	// never holds a claim.
 	if k.Voting() || k.set.Witness {
-		return now.Add(max(k.bind, k.set.Timing.Wait)) // a second vote could complete a second majority
+		return now.Add(max(k.storedAnyRun, k.set.Timing.Wait)) // a second vote could complete a second majority
 	}
 	// In mode lease, votes are only the fallback for an unreachable witness. The member may vote at once, because a candidate needs the
 	// votes of all other nodes, and the node that got the old vote would refuse. But the member must not take a claim itself before the old
 	// vote has expired.
-	k.inherited = k.bind
+	k.inherited = k.storedAnyRun
 	k.keepQuiet()
 	return time.Time{}
 }
@@ -91,24 +91,24 @@ func (k *Keeper) longestLostVote() (longest time.Duration, certain bool) {
 	return longest, certain
 }
 
-// binds returns the length that the next write puts on disk: how long this member has to stay out after a restart, because of the votes
-// that it has given.
-func (k *Keeper) binds() time.Duration {
-	bind := max(k.bound, expired, k.ahead.bind) // expired is a tiny value, because 0 would mean that no vote was ever given
+// bindToStore returns the length that the next write puts on disk: how long this member has to stay out after a restart, because of the
+// votes that it has given.
+//
+// A disk that has lost its record of the votes carries a mark that says so (Bound.Lost), and a write of any length but 0 removes that
+// mark. So while lost votes may still bind, the length must either cover them or be 0.
+func (k *Keeper) bindToStore() time.Duration {
+	bind := max(k.storedThisRun, expired, k.ahead.bind) // expired is a tiny value, because 0 would mean that no vote was ever given
 	p := k.promises
 	switch {
 	case p == nil: // before Start
-	case p.lost.IsZero():
-		// The disk has lost no votes, or they have expired. In the other cases, p.found says that their length is known.
+	case p.lost.IsZero(): // no votes were lost, or they have expired
 		bind = max(bind, p.Longest())
-	// The disk also has a mark that votes were lost (Bound.Lost), and a write of any length but 0 removes it. So that length has to cover
-	// the lost votes.
-	case p.found:
+	case p.found: // the lost votes last for p.lostFor
 		bind = max(bind, p.Longest(), p.lostFor)
-	// The length of the lost votes is still unknown, which happens when an operator forces a takeover. k.bound is 0 unless this run has
-	// stored a vote, so the mark stays, and the next run waits for the lost votes too.
 	default:
-		return k.bound
+		// The length of the lost votes is still unknown. Until it is known the member neither votes nor takes a claim, so it stores a token
+		// only if an operator forces it to hold. It has then stored no vote in this run, the result is 0, and the mark stays for the next run.
+		return k.storedThisRun
 	}
 	return bind
 }
@@ -135,7 +135,7 @@ func (k *Keeper) storeAhead(now time.Time) {
 	for _, o := range k.others {
 		bind = max(bind, o.wait)
 	}
-	longer := bind > max(k.ahead.bind, k.bound)
+	longer := bind > max(k.ahead.bind, k.storedThisRun)
 	k.ahead = ahead{bind, now.Add(aheadEvery)}
 	var due []*Claim // mostly none, so they are sorted afterwards
 	for _, c := range k.claims {

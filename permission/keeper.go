@@ -107,7 +107,7 @@ func New(set Settings, kept Restored, emit func(Action)) (*Keeper, error) {
 	k := &Keeper{set: set, emit: emit, fresh: freshFor, request: kept.Incarnation, claims: map[string]*Claim{}, in: map[string][]*Claim{}}
 	k.incarnation = kept.Incarnation
 	k.roster = roster{others: map[string]*other{}, strangers: map[string]time.Time{}}
-	k.binding = binding{bind: max(kept.Bind, kept.Enrolled.Outlast), lost: kept.Lost || kept.Before == 0}
+	k.binding = binding{storedAnyRun: max(kept.Bind, kept.Enrolled.Outlast), diskLostVotes: kept.Lost || kept.Before == 0}
 	k.tokens = tokens.NewTable(kept.Tokens)
 	k.starts = map[string]uint64{}
 	k.disk = stopvote.NewDisk(kept.Incarnation, kept.Before, kept.Beat)
@@ -168,7 +168,7 @@ func (r Restored) untouched(witness bool) bool {
 
 // untouched reports the same for the running member.
 func (k *Keeper) untouched() bool {
-	now := Restored{Enrolled: Enrolled(k.agreement.Draft()), Bind: k.bind, Tokens: map[string]arbiter.Token{}}
+	now := Restored{Enrolled: Enrolled(k.agreement.Draft()), Bind: k.storedAnyRun, Tokens: map[string]arbiter.Token{}}
 	if k.promises != nil {
 		now.Bind = max(now.Bind, k.promises.Longest())
 	}
@@ -222,10 +222,10 @@ func (k *Keeper) Start(now time.Time) {
 		k.lease.Limit(now)
 	}
 	k.promises = NewPromises(k.inheritVotes(now))
-	if k.lost && k.Voting() {
+	if k.diskLostVotes && k.Voting() {
 		k.promises.lost = now
 	}
-	k.roll.Start(now, max(k.bind, k.set.Timing.Wait))
+	k.roll.Start(now, max(k.storedAnyRun, k.set.Timing.Wait))
 	k.awaitOwnVote()
 	if k.debts.VoteOut() {
 		k.storeLastingVote(k.debts.Owed()) // store the names now: the next list of members may lack one of them

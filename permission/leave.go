@@ -216,7 +216,7 @@ func (k *Keeper) restoreVotes(kept Restored) {
 		k.ownVote = stopvote.StoredVote(stopvote.Given{PartingVote: kept.Parting, To: owed[0]})
 	case kept.Left:
 		k.oweAll(owed)
-	case k.lost && k.Voting(): // no witness's records tell a first start from a lost disk, as they do in checkDisk
+	case k.diskLostVotes && k.Voting(): // no witness's records tell a first start from a lost disk, as they do in checkDisk
 		k.ownVote = stopvote.UnknownVote()
 	}
 }

@@ -32,7 +32,7 @@ func (k *Keeper) updateMembers(now time.Time) {
 	if !k.Needed() || k.started.IsZero() {
 		return
 	}
-	k.roll.Binds(k.bind)
+	k.roll.Binds(k.storedAnyRun)
 	if k.lease != nil {
 		k.lease.noteOutlasting(now)
 		k.lease.reconcileMembers(now)

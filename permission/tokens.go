@@ -68,7 +68,7 @@ func (c *Claim) Outdated(now time.Time, token arbiter.Token) bool {
 // Store writes the token to disk. Stored has to be called with the result.
 func (c *Claim) Store(token arbiter.Token) {
 	c.tokens.BeginWrite(token)
-	c.k.emit(StoreToken{Claim: c.name, Token: token, Bind: c.k.binds()})
+	c.k.emit(StoreToken{Claim: c.name, Token: token, Bind: c.k.bindToStore()})
 }
 
 // reply is an answer that may be sent when its token and the time that it binds are on disk.
@@ -85,8 +85,8 @@ func (c *Claim) Stored(now time.Time, s StoreToken, err error) {
 		c.k.ahead.next = now.Add(aheadRetry)
 	} else {
 		c.tokens.Written(s.Token)
-		c.k.bound = max(c.k.bound, s.Bind)
-		c.k.bind = max(c.k.bind, c.k.bound)
+		c.k.storedThisRun = max(c.k.storedThisRun, s.Bind)
+		c.k.storedAnyRun = max(c.k.storedAnyRun, c.k.storedThisRun)
 	}
 	waiting := c.replies[:0]
 	for _, r := range c.replies {
@@ -95,7 +95,7 @@ func (c *Claim) Stored(now time.Time, s StoreToken, err error) {
 		case err != nil && r.token == s.Token:
 			r.answer.Yes, r.answer.Bind, r.answer.Why = false, 0, fmt.Sprintf("the fencing token cannot be stored: %v", err)
 			c.k.emit(Reply{r.answer})
-		case r.token <= c.tokens.Stored() && r.answer.Bind <= c.k.bound:
+		case r.token <= c.tokens.Stored() && r.answer.Bind <= c.k.storedThisRun:
 			c.k.emit(Reply{r.answer})
 		default:
 			waiting = append(waiting, r)

@@ -72,7 +72,7 @@ func (k *Keeper) Remember() {
 		t := k.tokens.Of(name)
 		if t.Volatile() {
 			t.BeginWrite(t.Known())
-			k.emit(StoreToken{Claim: name, Token: t.Known(), Bind: k.bound})
+			k.emit(StoreToken{Claim: name, Token: t.Known(), Bind: k.storedThisRun})
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (c *Claim) Promise(now time.Time, r arbiter.Request, priority uint8) {
 	}
 	a.Yes, a.Bind, a.GuardLimit = true, r.Bind, c.tokens.StopTime()
 	c.tokens.Reserve(r.Token)
-	if r.Token <= c.tokens.Stored() && r.Bind <= c.k.bound {
+	if r.Token <= c.tokens.Stored() && r.Bind <= c.k.storedThisRun {
 		c.k.emit(Reply{a})
 		return
 	}
