@@ -15,17 +15,15 @@ import (
 // This file fills in the "what if" part of the status for a claim (a group of VIPs and services that move together). It simulates the
 // loss of each member in turn with forecast.after, and picks the phrase that describes the result. No decision depends on it.
 //
-// The holder is the node that has the claim, and the giver is one that has removed the VIPs and is still stopping its services.
-//
-// f.after(node, holds, lost...) returns the outcome for one node, where holds says whether that node has the claim before the loss. In the
-// outcome, blocked says why the node would not hold the claim afterwards, and shoots says that it would first have a fence agent power the
-// old holder off.
+// The holder is the node that has the claim. During a handover, the giver is the node that has removed the VIPs and is still stopping its
+// services.
 
-// candidateOf converts a possible next holder to the form that the status shows.
+// candidateOf converts a possible next holder to the form that the status shows. A Barred node would not take the claim at all. A Blocked
+// node would accept a handover, but could not take over from a lost holder, which is shown only if the node is not barred anyway.
 func candidateOf(n readiness.Node) status.Candidate {
 	c := status.Candidate{Name: n.Name, Priority: n.Priority, Barred: n.Barred.Text, Follower: n.Follows(), Finding: n.Worst().String()}
 	blocked := n.Blocked
-	// Such a node could take the claim, but has a problem that would keep it from serving clients.
+	// A node with a problem that would keep it from serving clients is shown as blocked too, even if it could take the claim.
 	if !n.Serves() {
 		blocked = cmp.Or(blocked, arbiter.Because(arbiter.ReasonRehearsal, c.Finding))
 	}
@@ -77,7 +75,11 @@ func (f forecast) show(c *status.Claim, next readiness.Ranking) {
 	}
 }
 
-// ofThisNode says what this node would do if those members and sources could not be reached any more.
+// ofThisNode says what this node would do if it could no longer reach the members and external stores in lost.
+//
+// Like the functions below, it gets an outcome from f.after(node, holds, lost...), where holds says whether that node has the claim before
+// the loss. The outcome's field blocked says why the node would not hold the claim afterwards. Its field shoots says that the node would
+// first have a fence agent power the old holder off.
 func (f forecast) ofThisNode(lost []string) wording.Phrase {
 	self := wording.ThisNode.String()
 	o := f.after(f.n.cfg.Name, f.present.Holding, lost...)
@@ -102,7 +104,8 @@ func (f forecast) ofThisNode(lost []string) wording.Phrase {
 	return wording.PeerTakesItToo(f.keeps(self, o))
 }
 
-// ofCluster returns who would hold the claim if those members and sources lost power now, and says so in words.
+// ofCluster returns who would hold the claim if the members and external stores in lost failed now, and says so in words. There are three
+// main cases: the holder is among the lost, the holder survives but is handing the claim over, or the holder survives and wants to keep it.
 func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder string, follows wording.Phrase) {
 	holder = cmp.Or(f.holder.name, f.giver)
 	switch {
@@ -140,7 +143,7 @@ func (f forecast) ofCluster(next readiness.Ranking, lost ...string) (holder stri
 		return taker, f.keeps(holder, o)
 	}
 	if o.By == f.after(holder, true).By {
-		o.Text = "" // the holder's kind of permission would not change, so it is not worth mentioning
+		o.Text = "" // the holder would have the same kind of permission (By) without the loss, so that is not worth mentioning
 	}
 	if taker, _ := f.taker(next, append(slices.Clip(lost), holder)); taker == "" {
 		return holder, wording.ButNoBackup(f.keeps(holder, o))

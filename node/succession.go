@@ -16,8 +16,7 @@ import (
 // So the members keep a record of who last ran the service. A new holder reads it before it starts anything, and writes it before
 // clients can reach the service. A record "counts" once enough members have stored it that every later holder will read it.
 //
-// Each record is stored under the name of the service's guard, which is its configuration block. A service with roles is a database that
-// runs on every node, and is promoted to primary on the holder. Lagging names the members whose release is too old to know the record.
+// Each record is stored under the name of the service's guard, which is its configuration block.
 
 type (
 	// StoreRuns tells the daemon to store the records of who last ran the guarded services. RunsStored follows.
@@ -50,7 +49,7 @@ type perHolding struct {
 	vouched   bool            // an operator says that no silent node has run the service since the last known record
 	mark      succession.Mark // of the last record of this holding; zero if there is none yet
 	counted   bool            // some record of this holding counts
-	excluding []uint64        // the ExcludeOthers that wait until the last record counts
+	excluding []uint64        // the IDs of the ExcludeOthers commands that await a response; see answerExclusions
 }
 
 // guard returns the name under which the record is kept, or "" if the claim has no service that needs a record.
@@ -65,7 +64,8 @@ func (l *successionState) keepsOut() bool {
 	return l.c.cfg.Stateful.keepsOut() && l.c.n.keeper.Runs.Keeps(l.guard())
 }
 
-// whyOut explains why the record keeps this node out.
+// whyOut explains why the record keeps this node out. A record that this node wrote itself does so only if the node has since lost its
+// disk.
 func (l *successionState) whyOut() wording.Phrase {
 	switch last, me := l.last(), l.c.n.cfg.Name; {
 	case last.Node == me:
@@ -77,7 +77,8 @@ func (l *successionState) whyOut() wording.Phrase {
 	}
 }
 
-// bars explains why the record or the service's roles forbid this node to hold the claim. It returns the zero Reason if they do not.
+// bars explains why this node must not hold the claim, or returns the zero Reason if nothing here forbids that. Besides the record, it
+// checks the rules for a service with roles: a database that runs on every node, and is promoted to primary on the holder.
 func (l *successionState) bars(s claimView) arbiter.Reason {
 	switch {
 	case l.guard() == "":
@@ -89,7 +90,7 @@ func (l *successionState) bars(s claimView) arbiter.Reason {
 		return wording.OutUntilCleared(l.whyOut(), l.guard()).Reason(arbiter.ReasonSucceeded)
 	case s.services.Rejoin.Runs(): // its data may be half copied
 		return wording.RejoinRuns(l.guard()).Reason(arbiter.ReasonOther)
-	case s.is(Idle) && Lagging(s.n) != "": // such a member neither stores the record nor obeys it
+	case s.is(Idle) && Lagging(s.n) != "": // Lagging names members whose solovip version is too old to store or obey the record
 		return l.unsupported().Reason(arbiter.ReasonOther)
 	}
 	return s.services.roles.bars(s)
@@ -108,7 +109,7 @@ func (l *successionState) waits(s claimView) (why wording.Phrase, unread bool) {
 	if Lagging(s.n) != "" {
 		return l.unsupported(), false
 	}
-	if s.cfg.Stateful.Roles && l.last().Node == "" { // there is no record before the first promotion, so the roles decide
+	if s.cfg.Stateful.Roles && l.last().Node == "" { // no record exists yet, so firstRun checks that a first promotion is safe
 		return wording.Verbatim(s.services.roles.firstRun(s).Text), false
 	}
 	// A newer record may be known only to the members that have not answered. This node would then serve old data.
@@ -188,12 +189,16 @@ func (l *successionState) reconcile(now time.Time) {
 }
 
 // answerExclusions responds to the pending ExcludeOthers commands once their record counts, or the holding has ended.
+//
+// ExcludeOthers is sent when the service is about to accept writes that the other nodes will not get, for example because a primary has
+// lost its replica. The command writes a record that keeps all other nodes out. Until that record counts, the replica could still take over
+// and lose those writes, so the response has to wait.
 func (l *successionState) answerExclusions(now time.Time) {
 	switch c := l.c; {
 	case len(l.excluding) == 0:
 	case !c.is(Adding, Held):
 		l.respond(Respond{Err: wording.ExclusionUnsure(c.cfg.Name).Err()})
-	case l.counts(now): // the caller will commit without its replica, so that replica must no longer be able to take over
+	case l.counts(now):
 		l.respond(Respond{Text: wording.OthersExcluded(c.cfg.Name).String()})
 	default:
 		l.spread(now)

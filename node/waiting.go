@@ -16,11 +16,7 @@ import (
 // database, and n2 cannot see that. So n2 waits for as long as the kill can take. The wait ends early on proof that the services are
 // off: n1 says so, a fence agent finds it powered off, or an operator confirms that.
 //
-// Guarded services are those that solovip starts and stops, and GuardLimit is the longest time that killing them takes. A token is a number
-// that grows with each new holder.
-//
-// An "offer" is a peer's message that it has released the claim. It is "unsettled" if that peer was itself still waiting for an earlier
-// holder's services.
+// Guarded services are those that solovip starts and stops. GuardLimit is the longest time that killing them takes.
 
 // formerWait is the state of a new holder's wait for the guarded services of an earlier holder.
 type formerWait struct {
@@ -61,7 +57,7 @@ func (p *power) done(off bool) {
 
 // awaitFormer sets the earliest start of the services when this node takes the claim. If the previous holder released the claim, its
 // services have stopped, and there is no wait. If its permission expired instead, this node waits for the longest time that killing them
-// takes. In mode lease, votes from all other nodes also show that the services are off.
+// takes. permission.FormerMayRun decides whether an earlier holder's services may still be running.
 func (s *services) awaitFormer(now time.Time) {
 	s.from = now
 	s.logged = false
@@ -70,7 +66,9 @@ func (s *services) awaitFormer(now time.Time) {
 		s.off = nil // a confirmation is for one takeover: the node may have been switched on since
 	}
 	limit := s.c.permission.GuardLimit()
-	// A release in favour of this node proves nothing if another node has tried to get the claim since.
+	// An offer is a peer's message that it has released the claim. It shows that no services are left, except in two cases. If a higher
+	// token than the offer's is known, another node may have held the claim since, because each new holder gets a higher token. And if the
+	// offer is unsettled, its sender was itself still waiting for an earlier holder's services.
 	offered := s.c.offered(now) && s.c.offer.token >= s.c.permission.Highest() && !s.c.offer.unsettled
 	// cfg.Guarded says that some services run only on the holder. Those that run on every node need no wait.
 	if !s.c.cfg.Guarded || !s.c.permission.FormerMayRun(now, limit, offered) {
@@ -87,15 +85,17 @@ func (s claimView) guardsMayStart() bool {
 	if !s.now.Before(s.services.from) || s.permission.FormerStopped(s.now, limit) {
 		return true
 	}
-	// If this node's token directly follows the released one, nobody has held the claim in between. An old release is less certain,
-	// because the witness may have lost later tokens since.
+	// If this node's token directly follows the one in a peer's release message, normally nobody has held the claim in between. But a
+	// witness that has lost its data may have forgotten a holder in between. If that may have happened, FormerReleased accepts only a
+	// recent message: one that arrived shortly before the wait began, or later.
 	r := s.services.release
 	recent := s.services.waiting.Sub(r.at) < offerFor
 	byPredecessor := r.token != 0 && r.token+1 == s.token
 	if byPredecessor && s.permission.FormerReleased(s.now, limit, recent) {
 		return true
 	}
-	// A node that was removed from the members is not asked, so without AllAnswer its services would be overlooked.
+	// The last kind of proof is that no peer is in doubt. That covers only the current members, so AllAnswer first checks that no node
+	// which was removed from the cluster can still be running the services.
 	return s.permission.AllAnswer(s.now, limit) && len(s.inDoubt()) == 0
 }
 
@@ -107,8 +107,8 @@ func (c *claim) inDoubt() []string {
 		p, a := c.n.peers.by[name], c.asking.answers[name]
 		last, _ := p.report.Claim(c.cfg.Name)
 		answered := !a.asked.Before(since) && !a.yes && !a.guards // asked since then, it neither holds nor runs the services
-		// A report with Leaving is the last one before a clean shutdown. It was made after p.said, and says whether the addresses (Holds)
-		// or the services (Guards) may still be there.
+		// A report with Leaving is the peer's last one before a clean shutdown. It clears the peer if it shows neither addresses (Holds)
+		// nor services (Guards), and was made after the wait began. p.said is the earliest time at which the report can have been made.
 		left := p.report.Leaving && !p.said.Before(since) && !last.Holds && !last.Guards
 		switchedOff := !p.power.off.Before(since) || slices.Contains(c.services.off, name)
 		return answered || left || switchedOff

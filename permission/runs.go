@@ -11,16 +11,15 @@ import (
 
 // This file replicates the record of who last ran a stateful service, which keeps a node with outdated data from taking over.
 //
-// The record is kept by the same parties that give permission: the members, the witness or the bucket. A new holder reads it from enough
-// of them after it has got permission. Its own record "counts" once enough of them have stored it while the permission lasts. Any two
-// such sets overlap, so every holder reads the last record that counted. A member passes on only what is on its disk, because a crash
-// would otherwise take back a confirmation.
+// The record is kept by the same parties that give permission: the members, the witness, or the bucket (an object store that a pair of
+// nodes can use as its third voter). After a new holder has got permission, it reads the record from enough of those parties. Its own
+// record "counts" once enough of them have stored it while the permission lasts. "Enough" is chosen so that the parties that are read
+// always include one that has stored the record. So every holder reads the last record that counted.
 //
-// Each record is kept under the name of the service's guard, which is its configuration block. A "run" is one holder's time with the
-// service, and a mark identifies its record.
+// A member passes on only what is on its disk. Otherwise it could confirm a record, crash, and come back without that record.
 //
-// The bucket is an object store that a pair of nodes can use as its third voter. A member's copy is "whole" unless a new disk may have lost
-// some records.
+// A "run" is one holder's time with the service, and a mark identifies the record of that run. Each record is kept under the name of the
+// service's guard, which is its configuration block.
 
 // StoreRuns writes the records to disk. Runs.Stored has to be called with the result.
 type StoreRuns struct{ Kept succession.Kept }
@@ -96,9 +95,9 @@ func (r *Runs) learnFrom(sources map[string]succession.List, name string, l succ
 	}
 }
 
-// count remembers the highest serial number of the bucket's object, which grows with each write. It is unrelated to whether a record
-// counts. A lower number later shows that the object was restored from a backup, and may lack records. The number is stored only if there
-// are records to lose, and nothing waits for that write.
+// count remembers the highest serial number of the bucket's object, which grows with each write. If the bucket later shows a lower number,
+// the object was restored from a backup, and may lack records. The number goes to disk only if there are records to lose, and nothing waits
+// for that write. Despite their names, count and r.counted have nothing to do with [Runs.Counts].
 func (r *Runs) count(serial uint64) {
 	if serial > r.known.Serial {
 		r.known.Serial = serial
@@ -112,8 +111,8 @@ func (r *Runs) flush(now time.Time) {
 		_, reported := r.heard[name]
 		return !reported
 	}
-	// A new disk may have lost records, so it is not "whole". Each node keeps the records that it wrote itself, so none can be missing
-	// once all nodes have reported.
+	// A member with a new disk may have lost records, so its copy is not "whole" at first. Each node keeps the records that it wrote
+	// itself, so the copy becomes whole once all other nodes (r.k.nodes) have reported theirs.
 	becomesWhole := !r.known.Whole && len(r.known.Book) > 0 && !slices.ContainsFunc(r.k.nodes, unreached)
 	if becomesWhole {
 		r.known.Whole = true
@@ -158,7 +157,7 @@ func (r *Runs) Asked(req arbiter.Request) {
 
 func (r *Runs) answered(a arbiter.Answer) {
 	r.learn(a.Runs)
-	if a.Yes && a.ID > r.answers[a.From].ID { // a release that is too old to keep the records says no
+	if a.Yes && a.ID > r.answers[a.From].ID { // a member whose solovip version is too old to keep the records says no
 		r.answers[a.From] = a
 	}
 }
@@ -196,14 +195,16 @@ func (r *Runs) Inquire(now time.Time, q *Inquiry) time.Time {
 }
 
 // Unread returns the nodes that may have written a newer record than this node knows. The result is empty once enough members have answered
-// the Inquiry. A read from the witness stands in for the answers of only those nodes that have a record there, because the witness may have
-// lost its data.
+// the Inquiry.
+//
+// In mode lease, each node also copies its records to the witness, so reading the witness replaces that node's answer. But a node of which
+// the witness knows nothing still has to answer itself, because the witness may have lost its data.
 func (r *Runs) Unread(q Inquiry) []string {
 	// An answer from before the inquiry may lack what the previous holder wrote last.
 	answered := func(name string) bool { return q.first != 0 && r.answers[name].ID > q.first }
 	missing := slices.DeleteFunc(slices.Clone(r.k.nodes), answered)
-	// Only members with complete records count towards a majority. A member with a new disk may be the only one that this majority
-	// shares with the majority that stored the last record.
+	// Only members whose copy is whole count towards a majority. Suppose that n1 and n2 stored the last record, and n2 then got a new disk.
+	// n2 and n3 would be a majority, although neither has that record.
 	answeredWhole := func(name string) bool { return answered(name) && r.answers[name].Whole }
 	// seen.read is when this node sent its last successful write to the bucket. Such a write has merged the object's complete records with
 	// this node's own, so it counts as a read.

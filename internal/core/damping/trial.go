@@ -15,7 +15,7 @@ import (
 const (
 	// trialAfter is how long after their failure the guarded services of a preferred node are tried once more.
 	trialAfter = time.Hour
-	// A start may be unhealthy for so many times the longest good start, but at least for shortestLimit.
+	// A trial's time limit is startMargin times as long as a successful start takes, but at least shortestLimit.
 	startMargin   = 3
 	shortestLimit = 10 * time.Second
 	// These two bounds only keep the limits of [Record.StartLimit] from overflowing: longestStart caps the recorded start time, and
@@ -27,12 +27,12 @@ const (
 // Trial records how a claim's guarded services, or else its VIPs, did when this node held the claim. It is stored, so that it survives a
 // restart of the daemon, but not a reboot.
 type Trial struct {
-	Failed string    `json:"failed,omitempty"` // why the last trial failed; empty if they have worked since
-	Due    time.Time `json:"due,omitzero"`     // when a failback may try them again
-	Spent  bool      `json:"spent,omitempty"`  // that second try has failed too
-	Proven time.Time `json:"proven,omitzero"`  // when they last recovered from a failure
+	Failed string    `json:"failed,omitempty"` // why the last trial failed; empty if the services have worked since
+	Due    time.Time `json:"due,omitzero"`     // when a failback may try the services again
+	Spent  bool      `json:"spent,omitempty"`  // the try that was allowed at Due has failed too
+	Proven time.Time `json:"proven,omitzero"`  // when the services last recovered from a failure
 
-	GoodStart time.Duration `json:"good_start,omitempty"` // how long they take to become healthy; 0 if that is not known
+	GoodStart time.Duration `json:"good_start,omitempty"` // how long the services take to become healthy; 0 if that is not known
 	// Cuts is not used. It stays because programs can reach it through node.StoreTrial.
 	Cuts int `json:"cuts,omitempty"`
 
@@ -66,8 +66,9 @@ func (t *Trial) forgetFailures() {
 	*t = Trial{GoodStart: t.GoodStart, VIPs: t.VIPs, Answered: t.Answered}
 }
 
-// Started records how long a successful start took, rounded up to whole seconds. An earlier, slower start is halved at each call,
-// because it may only have been waiting for a back end.
+// Started records how long a successful start took, rounded up to whole seconds. One slow start must not raise the time limit for good,
+// because it may only have been waiting for a back end. So each faster start lowers the recorded time, by at most half: after one start of
+// 40 s, starts of 4 s bring it down to 20 s, 10 s, 5 s and then 4 s.
 func (r *Record) Started(took time.Duration) {
 	longest := max(took, r.trial.GoodStart/2, time.Second)
 	r.trial.GoodStart = (longest + time.Second - 1).Truncate(time.Second)

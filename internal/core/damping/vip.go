@@ -14,7 +14,8 @@ import (
 // SilentVIP is how long a VIP has to answer nobody before it moves. Many servers need seconds to notice a new address.
 const SilentVIP = 10 * time.Second
 
-// WatchVIPs records how the VIPs answer while this node holds them.
+// WatchVIPs records how the VIPs answer while this node holds them. results has one mark for each VIP: Passes if the VIP answers, Down if
+// it is silent, or Unsettled if that is not clear yet.
 func (r *Record) WatchVIPs(results readiness.Results) {
 	r.trial.VIPs = results
 	for _, vip := range results.Marked(readiness.Passes) {
@@ -47,7 +48,8 @@ func (r *Record) AllowVIPTry() {
 	r.trial.VIPs = results
 }
 
-// FailVIP records that this node is releasing a claim whose VIP does not answer. That counts as a failed [Trial].
+// FailVIP records that this node is releasing a claim whose VIP does not answer. That counts as a failed [Trial]. It also lengthens the
+// wait before this node may take the claim back from a failing holder (a rescue), because each failed rescue interrupts the clients.
 func (r *Record) FailVIP(now time.Time, why string) {
 	r.trial.fail(now, why)
 	r.failures.delayRescue(now)

@@ -47,7 +47,11 @@ func oneEntryPerTake(entries []*Entry) (kept []*Entry) {
 	return kept
 }
 
-// ownTake returns the new holder's own entry for the take that entries[i] has observed, or nil if there is none.
+// ownTake returns the new holder's own entry for the take that entries[i] has observed, or nil if there is none. The two entries must be at
+// most 3 s apart (the constant together).
+//
+// An observer that has only heard the holder's VRRP adverts records an IP address instead of a name. Any member other than the observer may
+// have sent those adverts, so any such member's own take matches.
 func ownTake(entries []*Entry, i int) *Entry {
 	seen := entries[i]
 	if seen.What != status.Holds || seen.firstHand() {
@@ -86,7 +90,8 @@ func takesAfterReleases(entries []*Entry) {
 			}
 		}
 	}
-	// The later entries of the same run move along, so that they do not end up before the take.
+	// A Run identifies one start of a member's daemon. When a take moves, the entries that the same daemon wrote after it move along, so
+	// that they do not end up before the take.
 	var moved *Entry
 	for _, e := range entries {
 		at, late := later[e]
