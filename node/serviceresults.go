@@ -59,16 +59,18 @@ func (ev GuardsDone) observation() service.Observation {
 func (s *services) done(now time.Time, ev GuardsDone) {
 	m := s.Of(ev.Always)
 	o := ev.observation()
-	// onTrial returns the services whose start has a time limit. If they fail after clients have already waited for seconds, and another
-	// node could take over, the failure uses up all remaining restarts (Final).
+	// A failed service is normally restarted here a few times, but clients wait during each attempt. If they have already waited for
+	// seconds, and another node could take over, the failure uses up all remaining restarts (Final). This applies only to the services
+	// whose start has a time limit, which onTrial returns.
 	if o.Sign == service.Broken && m == s.onTrial() && s.c.at(now).tooLateToRestart() && s.hasBackup(now) {
 		o = o.Final(s.rules())
 	}
 	switch {
 	case s.Excuses(now, m, o): // an operator has paused the supervision, so a failure does not count
 		m.ObserveInPause(now, o)
-	// Rechecks says that a start is due which leaves running services alone.
-	case ev.Stray && m.Rechecks() && s.c.is(Held): // not a stray: the service ran here before a reload gave it a guard
+	// A reload has just added a guard, and the start that puts its service under supervision is still due (Rechecks). The driver may find
+	// that service running already, which is expected on the holder.
+	case ev.Stray && m.Rechecks() && s.c.is(Held):
 	case ev.Stray && s.roles.spares(s.c.at(now)): // not a stray: a primary that solovip has found running is left alone
 	case o.Sign == service.Down || o.Sign == service.NotDown:
 		s.observe(now, ev.Always, o, false)
@@ -177,8 +179,10 @@ func (s *services) shouldGiveUp(now time.Time, m *service.Machine, early bool) b
 }
 
 // giveUp leaves the claim to a node that may run the services better. It only records the failure. That bars this node from the claim for a
-// while, so the next evaluation of the claim releases it in an orderly way. In plain VRRP that time does not grow with repeated failures,
-// because the node cannot know whether another node exists.
+// while, so the next evaluation of the claim releases it in an orderly way.
+//
+// The record includes the likely next holder. If the services keep failing on that node too, this node leaves it undisturbed for longer
+// each time, so that the claim does not circle between them. In plain VRRP no next holder is known, so that time does not grow.
 func (s *services) giveUp(now time.Time, m *service.Machine) {
 	s.c.n.tell(Warning, s.c.cfg.Name, wording.GivingUp, wording.Verbatim(m.Why()))
 	next := s.c.at(now).nextHolder()

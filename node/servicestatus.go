@@ -32,7 +32,8 @@ func (s claimView) servicesOf() status.Services {
 			why := wording.ServiceUnseen(only.Unseen())
 			is.Guards = wording.Detailed(status.GuardsUnseen, why.String()).String()
 			is.Unseen = true
-		// told is set while another node may be running the services under a different claim name.
+		// The holder does not start its services while another node may be running them under a different claim name. services.told is the
+		// logged explanation of that, and is zero at other times.
 		case s.is(Held) && !only.MayRun() && !s.services.told.IsZero():
 			is.Guards = wording.Detailed(is.Guards, s.services.told.String()).String()
 		// The previous holder may still be stopping its services, so these start at services.from at the latest.
@@ -49,7 +50,8 @@ func (s claimView) servicesOf() status.Services {
 		is.Undecided = s.successionFacts().Problem == diagnose.ServiceUnsure
 	}
 	is.Role = string(s.services.roles.seen)
-	// roles.seen is the role that was observed before any promotion by this node. If the holder's part is up, the node has promoted it.
+	// roles.seen is the role that was observed before any promotion by this node. For a database with roles, starting the set Held means
+	// promoting the database, so it is the primary once that set is up.
 	if s.cfg.Stateful.Roles && s.services.Held.Up() {
 		is.Role = string(arbiter.RolePrimary)
 	}
@@ -144,7 +146,8 @@ func (s claimView) serviceFacts() diagnose.Services {
 		return is(diagnose.ServiceRecovering, "", wording.AgainWhenSteady.String())
 	case s.unproven(): // they failed when this node last held the claim, and have not worked here since
 		return is(diagnose.ServiceFailedBefore, "", s.damping.Trial().Failed)
-	case s.cfg.Stateful != Stateful{} && Lagging(s.n) != "": // Lagging names the members whose release lacks these features
+	// The claim uses settings for databases (Stateful), and Lagging names the members whose release is too old to support them.
+	case s.cfg.Stateful != Stateful{} && Lagging(s.n) != "":
 		return is(diagnose.ServiceNotUpgraded, Lagging(s.n), "")
 	}
 	return diagnose.Services{}
@@ -173,8 +176,11 @@ func (s claimView) whyDown() string {
 	return cmp.Or(only.Why(), only.State().String())
 }
 
-// successionFacts returns why the record of who last ran the service keeps this node from running it. keepsOut means that this node's data
-// may be outdated, and unread that an unreachable node may have a newer record.
+// successionFacts returns the problem, if any, that follows from the members' record of who last ran the service. The record keeps a node
+// from serving old data. keepsOut says that this node's data may be outdated, so that it must not run the service.
+//
+// record.waits returns the reason (why) for which a holder may not start the service yet. unread is set if that reason is a member that has
+// not answered, and may have a newer record.
 func (s claimView) successionFacts() diagnose.Services {
 	record := &s.services.succession
 	f := diagnose.Services{Names: record.guard(), IDs: s.cfg.Services}
@@ -193,7 +199,7 @@ func (s claimView) successionFacts() diagnose.Services {
 	case record.keepsOut():
 		f.Problem = diagnose.ServiceStaysOut
 		f.Detail = record.whyOut().String()
-	// why is what keeps a holder from starting the service. It is no problem on a backup, or while the start has to wait anyway.
+	// A reason to wait is not reported on a backup, or while the start has to wait for the previous holder's services anyway.
 	case why.IsZero() || !s.serves() || s.servicesWait():
 	case unread && !s.early(s.since.Add(slowAfter)): // a normal read takes a moment, so only a slow one is reported as such
 		f.Problem = diagnose.ServiceUnsure

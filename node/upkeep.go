@@ -28,7 +28,8 @@ func (a *agenda) watchLag(now time.Time, n *Node, ev Event) (upkeep bool) {
 	switch {
 	case tick, !passed(now, due), !n.batches(), !n.keeper.Needed(): // no timer is overdue, or the node has few claims, or no permissions
 		a.behindSince = time.Time{}
-	case isOwnResult(ev): // upkeep would be in vain: the loop handles these before it reads the answer to a renewal
+	// The loop handles the results of its own address changes before any answer to a renewal, so renewing now would gain nothing.
+	case isOwnResult(ev):
 	case a.behindSince.IsZero():
 		a.behindSince = now // counted from now, so that after a freeze the peers' waiting messages are handled first
 	case now.Sub(a.behindSince) >= n.cfg.Timing.Renew/4:
@@ -122,7 +123,9 @@ func (c *claim) skipsVotes(now time.Time) bool {
 		return false
 	}
 	g := c.permission.Grant(now)
-	return g.By == arbiter.ByLease && g.Token == c.token && !c.permission.Vouched(now) // Vouched: it is held by a forced takeover
+	// The lease must be the one under which the claim is held, with the same fencing token. Vouched says that an operator's forced takeover
+	// is still in effect. The renewal step is what extends or ends such a takeover, so that step must not be skipped then.
+	return g.By == arbiter.ByLease && g.Token == c.token && !c.permission.Vouched(now)
 }
 
 // isOverloaded reports whether the loop is late, and the node has too many claims to ask for votes for each of them.
@@ -130,6 +133,7 @@ func (n *Node) isOverloaded(now time.Time) bool {
 	return len(n.claims) > fewClaims && n.agenda.window.Overloaded(now)
 }
 
-// goesByReports reports whether this node relies on the holder's periodic reports when adverts are late, instead of asking about each
-// claim. With many claims, hundreds of questions would slow a busy holder down further, and no take depends on the answers.
+// goesByReports reports whether this node relies on the holder's periodic reports when adverts are late. Normally a backup then asks its
+// peers at once whether they hold the claim, but hundreds of such questions would slow a busy holder down further. Leaving them out is safe
+// in a mode with permissions (keeper.Needed), because the backup cannot take a claim without a lease or votes anyway.
 func (n *Node) goesByReports() bool { return len(n.claims) > fewClaims && n.keeper.Needed() }

@@ -35,9 +35,12 @@ func (s sight) awaitsStopOf(p *peer) bool {
 	}
 	report, _ := p.report.Claim(s.cfg.Name)
 	if a := s.asking.answers[p.name]; a.at.After(p.seen) {
-		// The peer's answer is newer than its last report, and may have overtaken the first report of the stop. So a report that still
-		// says "holds" counts as stopping too. In an answer, yes means that the peer holds the claim, and guards that its services may
-		// still run.
+		// The peer sends periodic reports, and also answers this node's question whether it holds the claim. Here the answer is the newer
+		// of the two, but an answer has no field Stopping. It only says whether the peer holds the claim (a.yes), and whether its services
+		// may still run (a.guards).
+		//
+		// Suppose that the peer reports that it holds, begins to stop, and answers before its next report arrives. The last report then
+		// still says Holds, although the stop is under way, so Holds counts like Stopping.
 		return a.guards && !a.yes && (report.Stopping || report.Holds)
 	}
 	return report.Stopping

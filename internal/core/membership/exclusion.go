@@ -13,7 +13,7 @@ type Exclusion uint8
 const (
 	Included     Exclusion = iota // nothing in the list keeps this member from holding
 	WrongMode                     // this member runs in a different mode than the agreed one
-	MissedReset                   // this member is not on its own list, and a peer has a different list of the same epoch
+	MissedReset                   // the list stored here lacks this member, and a peer has a different list of the same epoch
 	Renamed                       // the list has this member's address under a different name
 	NotANode                      // the list lacks this member, or has it as a witness
 	WrongAddress                  // the list has a different address under this member's name
@@ -35,7 +35,9 @@ func (a *Agreement) Exclusion() Exclusion {
 	switch {
 	case a.mode != list.Mode:
 		return WrongMode
-	case !member && conflicting && agreed: // members agree on one list for each epoch, so only a reset gives a second one
+	// The members agree on only one list for each epoch. A second list can only come from `solovip member reset`, with which an operator
+	// imposes a list without asking the other members.
+	case !member && conflicting && agreed:
 		return MissedReset
 	case !member && list.At(configured.Address) != "":
 		return Renamed
@@ -68,8 +70,8 @@ const (
 	NewerList           // the sender's epoch is higher
 	OtherList           // the epoch is the same, but the members differ
 	Switching           // the next list is chosen already, and is being stored here
-	NotInForce          // a vote under the previous list may still count
-	Frozen              // a node may hold by a vote that a majority of the next list would not know of
+	NotInForce          // the last change is too recent: votes that this member gave under the previous list may not have expired
+	Frozen              // a node may be holding by a bucket's or a stopped peer's vote, unknown to the next list; see FreezeUntil
 	Outbid              // this member has already answered a Paxos proposal with a higher number
 	InvalidList         // the proposed list is no valid successor
 )

@@ -6,9 +6,11 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// After the first start, the list of members in the configuration file is only a request: the list that the members have agreed on is
-// what counts. This file turns an edit of the file into a requested change, or rejects it. An edit is noticed by comparing the file with
-// a.draft.File, which is the list that it had last time.
+// After the first start, the list of members in the configuration file is only a request: the list that the members have agreed on is what
+// counts. The code here turns an edit of the configuration file into a requested change, or rejects the edit.
+//
+// a.draft is this member's persistent state, including changes that are not on disk yet. a.draft.Members is the agreed list, and
+// a.draft.File is the list that the configuration file had last time. An edit is noticed by comparing the file with a.draft.File.
 
 // Rejection is why an edit of the configuration file is not followed. The zero Rejection is none.
 type Rejection struct {
@@ -51,15 +53,19 @@ func (a *Agreement) FileChanged(file arbiter.Members) {
 	switch {
 	case len(previous.List) == 0: // the first file is no edit
 	case file.Same(agreed):
-		// a.wanted is the queue of changes that have not been agreed on yet. The zero time queues a change without a time limit.
-		if len(a.wanted) > 0 { // the operator may have taken back an edit that is still waiting
+		// a.wanted is the queue of changes that have not been agreed on yet. Suppose that the operator adds n4 to the file, and removes it
+		// again while the addition is still queued. The removal has to be queued too: the last request about a member wins, so it cancels
+		// the addition. The zero time queues a change without a time limit.
+		if len(a.wanted) > 0 {
 			a.Want(time.Time{}, steps...)
 		}
 	case file.Same(previous): // nobody has edited it, so the agreed list has changed without it
 		a.fileStale = true
 	case file.Mode != agreed.Mode:
 		a.rejection = Rejection{Code: ChangesMode, FileMode: file.Mode, Agreed: agreed.Mode}
-	case file.Mode != previous.Mode: // the previous file was about another cluster, so the difference means nothing
+	// The file has the agreed mode now, but the previous file did not. That one cannot have described this cluster, so the difference
+	// between the two lists is not taken as a request.
+	case file.Mode != previous.Mode:
 		a.fileStale = true
 	case len(steps) > 1 && !isReplacement(steps):
 		a.rejection = Rejection{Code: ChangesSeveral}

@@ -14,8 +14,8 @@ const (
 	Broken Level = iota
 	// Impaired means that the node might serve only some clients. It ranks below the others as long as any node would serve in full.
 	Impaired
-	// Unproven means that the node failed when it last held the claim, and only holding again can show that it is repaired. It ranks like
-	// Impaired, but may preempt.
+	// Unproven means that the node failed when it last held the claim. It ranks like Impaired. But only holding again can show that the
+	// node is repaired, so it may still preempt a healthier holder. Package damping limits those attempts.
 	Unproven
 	// Weak means that the node does not count as a working backup, but is still ranked by its priority alone, so that the weights in a
 	// keepalived configuration keep their meaning.
@@ -62,7 +62,7 @@ type OnHolder uint8
 // The effects of a finding on the holder.
 const (
 	HandsOver OnHolder = iota // the holder offers the claim to a better node
-	Stays                     // the finding counts, but a move is left to the priorities or the limit on restarts
+	Stays                     // the holder has a problem, but makes no offer; lost priority or failed restarts may still move the claim
 	Harmless                  // the finding matters only for a node that has yet to take over
 )
 
