@@ -32,6 +32,8 @@ func (s claimView) ranking() readiness.Ranking {
 // that report.
 func (s claimView) peerRanking() readiness.Ranking { return readiness.Rank(s.judgePeers()) }
 
+// judgeSelf judges this node as its peers will. It combines the claim's current report with the fields of this node's last report that
+// apply to all claims.
 func (s claimView) judgeSelf() readiness.Node {
 	last := &s.n.reports.last
 	own := arbiter.Report{Ranks: true, Findings: last.Findings, Blocked: last.Blocked, BlockedCode: last.BlockedCode}
@@ -55,8 +57,7 @@ func (s claimView) judgePeer(name string) readiness.Node {
 func (s claimView) successor() string { return s.nextHolder().Name }
 
 // nextHolder returns the best other node that would take the claim. It prefers one whose guarded services have not failed in the current
-// outage. A node that failed in an earlier outage may have been repaired since, so it gets a try before one that has just failed gets a
-// second.
+// outage. Suppose that they failed on n2 last week, and on n3 a minute ago. n2 may have been repaired since, so it is tried first.
 func (s claimView) nextHolder() readiness.Node {
 	peers := s.peerRanking()
 	for _, n := range peers.Nodes {
@@ -111,8 +112,8 @@ func (s claimView) isDeadHere(m *healthcheck.Monitor) bool {
 
 // reliefWait returns why this unfit holder should keep the claim for now instead of handing it to better, or the zero Wait.
 func (s claimView) reliefWait(better readiness.Node) damping.Wait {
-	// Shared says that every check which is down here is down on better too, so that a move would cure none. Served matters under overload,
-	// where the holder may keep the claim only for as long as it still serves some clients.
+	// Shared says that every check which is down here is also down on the better node, so that a move would cure none of them. Served is
+	// when this node last showed that it serves clients. An overloaded holder keeps the claim only while such signs continue.
 	holding := damping.Holding{Since: s.since, Shared: s.failsAlone(better) == nil, Served: s.lastServed(better)}
 	// If this node's network port is dead, the handover is due one master-down interval (patience) after the link last worked. That is as
 	// long as a backup waits for adverts.
@@ -178,7 +179,8 @@ func (c *claim) failsAlone(other readiness.Node) *healthcheck.Monitor {
 func (s claimView) mayHandOver() bool {
 	// unstoppable gives a reason if the stop of the services could not be verified, in which case the claim could not be released.
 	servicesCanMove := s.services.PausedUntil.IsZero() && s.unstoppable().IsZero()
-	// The successor would get no permission, and the VIP would be down, in two cases. This node may have a lease at the witness without
-	// knowing it (Doubtful), or the witness has not recorded this holding yet (Behind).
+	// In two cases the successor would get no permission, and a handover would leave the VIP down. With Doubtful, this node does not know
+	// the outcome of its request for the lease, and votes for nobody until it does. With Behind, the witness answers but does not show this
+	// node as the holder, because it was unreachable at the takeover or has lost its data.
 	return servicesCanMove && !s.permission.Doubtful() && !s.permission.Behind(s.now)
 }

@@ -11,9 +11,11 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// This file gets and renews the permission for one claim through the bucket, which is the third voter of a two-node cluster (see
-// bucket.go). A claim is a resource group: VIPs and services that move together. Its fencing token is a number that grows with each new
-// holding.
+// This file gets and renews the permission for one claim through the bucket. "The object" is a single record in an object-store bucket,
+// which both nodes of a two-node cluster write by compare-and-swap, and which serves as their third voter (see bucket.go).
+//
+// A claim is a resource group: VIPs and services that move together. A holding is one node's time as the claim's holder, and each new
+// holding gets a higher number, its fencing token.
 //
 // For example, n1 holds and n2 loses power. n1 gets no more votes, so it renews by writing the object. If n1 loses power instead, n2 writes
 // a "bid", waits for bucket.Wait, and writes again. If nobody has written in between, n1's permission has expired, and n2 takes over. One
@@ -22,7 +24,11 @@ import (
 // A claim is "busy" while this node has it or is taking it. c.ordinary is its permission from votes or the bucket, as opposed to a forced
 // takeover.
 //
-// A successful write permits for bucket.Hold, and a holder turns to the bucket when only bucket.Margin of its permission is left.
+// A successful write gives permission for the duration bucket.Hold. A holder turns to the bucket when only bucket.Margin of its permission
+// is left.
+//
+// Most methods here do not write. They record in b.demand what the claim needs, and bucket.go schedules the write. A demand expires unless
+// it is repeated every demandEvery.
 
 // bucketPermit is the state of one claim's permission from the bucket.
 type bucketPermit struct {
@@ -46,7 +52,7 @@ type request struct {
 // observed is what the object shows of the two nodes.
 type observed struct {
 	renewed time.Time       // when the other node was last seen to renew; zero if the record shows no renewal
-	read    time.Time       // when this node sent its last successful write of a complete record
+	read    time.Time       // when this node sent its last successful write whose history of the services was complete (Whole)
 	runs    succession.List // who last ran each service, according to this node's last write
 }
 
@@ -76,14 +82,15 @@ func (p *bucketPermit) Foresee(now time.Time) time.Time {
 	return now.Add(demandEvery)
 }
 
-// Retry keeps reading and writing as often as a takeover would, so that this node notices quickly when a failed store works again.
+// Retry is called while nobody holds the claim and this node waits for the store to work again. It has the object read and written as often
+// as in a takeover, so that this node notices a recovery quickly. It returns when to call it again.
 func (p *bucketPermit) Retry(now time.Time) time.Time {
 	p.b.demand.take = now
 	return now.Add(demandEvery)
 }
 
-// Obtain asks the bucket for a claim that this node does not hold, unless the other node votes for it at once. It always returns false,
-// which tells the caller to go on and ask for the other node's vote as well.
+// Obtain asks the bucket for a claim that this node does not hold. If the other node is reachable, it first gets askAfter to vote, which
+// makes the bucket unnecessary. Obtain always returns false, which tells the caller to ask for the other node's vote as well.
 func (p *bucketPermit) Obtain(now time.Time, _ grant.Wish) (enough bool) {
 	b := p.b
 	if p.since.IsZero() {
@@ -127,11 +134,13 @@ func (p *bucketPermit) renewable(now time.Time) bool {
 	return p.c.busy && p.c.ordinary(now).Until.After(now) && !p.c.tokens.Superseded(p.token)
 }
 
-// Take returns the token with which a write has permitted this node to take the claim, if that is still the highest. If the second result
-// is false, the bucket has given no permission, and the caller asks the next source.
+// Take returns the token for a new holding, and true, if a write has permitted this node to take the claim. If the second result is false,
+// the caller asks the next source of permission.
 func (p *bucketPermit) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbiter.Token, bool) {
+	// The token was chosen when the write was prepared. If this node has since learned of an equal or higher token, another holding may
+	// have used this one. The permission is then discarded, and the next write asks with a higher token.
 	if p.until.After(now) && p.token <= p.c.Highest() {
-		p.until = time.Time{} // another holding may have had that token, and the next write has a higher one
+		p.until = time.Time{}
 	}
 	return p.token, p.until.After(now)
 }
@@ -156,7 +165,8 @@ func (p *bucketPermit) GiveBack(now time.Time, to string) {
 	}
 }
 
-// Record names the other node if the object says that it holds the claim, and it was seen to renew.
+// Record returns what the bucket knows about the claim's holder. It names the other node if the object shows that node as the holder and
+// this node has seen it renew. The object alone is not enough, because its last write may be of any age.
 func (p *bucketPermit) Record(time.Time) grant.Record {
 	// Lingers warns the caller that the object goes on naming a holder after its holding has ended.
 	r := grant.Record{Source: theBucket, Lingers: true}
@@ -192,9 +202,10 @@ func (b *Bucket) prepareWrite(now time.Time, stamp uint64, need bucket.Need) *bu
 	before := b.object().Record
 	theirs, _ := before.Runs.Book() // it was checked when it was decoded
 	runs, _ := theirs.With(k.Runs.stored.Book)
-	// A deleted object has lost who last ran the services. It is whole again only with the stored records of both nodes. A reachable peer's
-	// records arrive with its reports. dirty and storing mean that some of what this node knows is not on its disk yet, and so is missing
-	// from runs.
+	// The object also records which node last ran each service (Runs), and loses that history if it is deleted. This write may mark the
+	// history as complete again (Whole) only if runs includes the records of both nodes. That requires a reachable peer, whose records
+	// arrive with its reports. It also requires that all records are on this node's disk (neither dirty nor storing), because runs takes
+	// only the stored ones.
 	hasAllRuns := b.peerInSync(now) && !k.Runs.dirty && !k.Runs.storing
 	r := &bucket.Record{
 		Node: k.set.Name, Incarnation: k.incarnation, Stamp: stamp, Purpose: bucket.Probe, Epoch: b.epoch(),
@@ -287,7 +298,9 @@ func (b *Bucket) written(now time.Time, out bucket.Outcome) {
 		if !c.busy {
 			c.bucket.token = o.token
 		}
-		if alone { // only then is it certain that the other node has none of these addresses and services
+		// covered lists the addresses and services to which the permission applies. A reload may have added some to the claim, and only if
+		// this node is alone is it certain that the other node has none of them.
+		if alone {
 			c.covered = o.has
 		}
 	}

@@ -14,22 +14,28 @@ import (
 // votes of other members, or an operator's forced takeover (Vouched).
 
 // FormerMayRun reports whether guarded services of an earlier holder may still be running. limit is the longest time that they need to
-// stop. offered says that the last holder has released the claim to this node, and that no services of any earlier holder were left
-// then.
+// stop. offered says that the last holder has released the claim to this node, and has confirmed that neither its own services nor those of
+// an earlier holder were still running.
 func (c *Claim) FormerMayRun(now time.Time, limit time.Duration, offered bool) bool {
 	k := c.k
 	switch {
 	case !k.Needed(): // this mode has no permissions, so there is no deadline to wait for
 		return false
-	case k.lease == nil || c.Vouched(now): // neither a majority nor a forced takeover has to include the former holder
+	// A majority can vote without the former holder, and a forced takeover asks nobody. So only an offer shows that the services have
+	// stopped.
+	case k.lease == nil || c.Vouched(now):
 		return !offered
-	case !c.leased(now): // all other nodes have voted, so only a removed one can run the services
+	// The cluster has a witness, but this node has no lease, so it holds by the votes of all other nodes. The former holder is one of those
+	// voters, unless it has been removed from the cluster.
+	case !c.leased(now):
 		return !offered && k.agreement.RemovedMayHold(now, limit)
 	}
-	// TakenFrom reports whether the previous holder's lease has expired instead of being released, or was released while still older
-	// services could be running. Owing reports whether a node that got this node's vote has not announced its release yet.
+	// This node has the lease. The services may still run if the previous holder's lease expired without a release, or if that holder
+	// released it while it was itself still waiting for an earlier holder's services.
 	_, leaseUnreleased := k.lease.TakenFrom(c.name)
-	voteUnreleased := k.promises.Owing(c.name) // the witness does not know of a holding by votes
+	// The witness does not know of a node that held by votes. Owing reports whether this node has voted for one that has not announced its
+	// release yet.
+	voteUnreleased := k.promises.Owing(c.name)
 	// Two things can hide an earlier holder: a restart makes this node forget whom it has voted for, and a witness that was restored from a
 	// backup does not know the latest holdings. A forgotten vote lasts for up to Wait, and its holder then needs up to limit to stop the
 	// services.
@@ -45,8 +51,9 @@ func (c *Claim) FormerStopped(now time.Time, limit time.Duration) bool {
 	return c.leased(now) && !c.FormerMayRun(now, limit, false)
 }
 
-// FormerReleased reports whether the wait can end, given that the last holder has sent word that no services were left at its release.
-// recent says that this message arrived shortly before the wait began, or later.
+// FormerReleased reports whether the wait for an earlier holder's services can end. Call it when the last holder has announced that it
+// released the claim with no services left running. recent says that the announcement arrived during the wait or shortly before it. An
+// older one is not trusted if the witness may have lost its records.
 func (c *Claim) FormerReleased(now time.Time, limit time.Duration, recent bool) bool {
 	// Forgotten reports whether the witness may have lost its record of a holding whose services could still be running.
 	witnessForgot := c.k.lease != nil && witness.Forgotten(c.k.lease.Lease, now, limit)

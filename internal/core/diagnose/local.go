@@ -18,7 +18,8 @@ import (
 // maxLocal is roughly how many problems Local returns at most. A thousand claims could otherwise make a report too large to send.
 const maxLocal = 64
 
-// Local returns the problems of the node itself. Their texts must not contain running times, because each change causes a new report.
+// Local returns the problems of the node itself. Their texts must not contain values that keep changing, such as an elapsed time, because
+// each change makes the node send a new report.
 func Local(n *Node) []health.Problem {
 	all := append(n.blockedWitness(), n.bucketTrouble()...)
 	if n.Standby {
@@ -90,24 +91,25 @@ func (all *problems) addClaim(n *Node, c *Claim) {
 	}
 }
 
-// fencingRow returns the row for a fenced claim. It suggests `solovip fence clear` only if the node has finished releasing and could get
-// permission again, because clearing would otherwise change nothing.
+// fencingRow returns the message and the remedy (a Row of table.go) for a fenced claim. It suggests `solovip fence clear` only if the node
+// has finished releasing and could get permission again, because clearing would otherwise change nothing.
 func (c Claim) fencingRow() Row {
-	// CutOff means that nobody who could give this node permission is reachable. Manual means that the fencing has no end time.
+	// CutOff means that nobody who could give this node permission is reachable.
 	clearingHelps := c.Fencing.Result == fencing.Done && !c.CutOff
 	switch {
-	case c.Rescuable: // the members that could give permission are unreachable
+	case c.Rescuable: // the claim has no known holder, and only a forced takeover would give it one
 		return fenced.remedy("only if all unreachable members are powered off: solovip take {claim}")
 	case !clearingHelps:
 		return fenced.remedy("solovip fence why {claim}")
-	case !c.Manual:
+	case !c.Manual: // the fencing has an end time, so it needs no operator
 		return fenced.remedy("wait for the fencing to clear by itself (clear_after), or clear it now: solovip fence clear {claim}")
 	}
 	return fenced
 }
 
-// command returns the command to suggest for the services: a forced takeover if their start waits for unreachable nodes, and otherwise one
-// that shows their state. If the configuration names no systemd unit, it looks for one in the error text.
+// command returns the command to suggest for a problem with the services. If their start waits for unreachable nodes (Unheard), that is a
+// forced takeover. Otherwise it is `systemctl status` for the units in s.IDs, or else for a unit that the services' names or the error text
+// mention. Without any unit, the command shows solovip's own log.
 func (s Services) command(claim string) string {
 	if len(s.Unheard) > 0 {
 		return IfOff(s.Unheard) + ": solovip take " + shellword.Quote(claim)

@@ -50,8 +50,9 @@ func (n *Node) otherModes() (all problems) {
 		return nil
 	}
 	agreed := n.Agreed.Mode
-	// known says that this node can judge the peer's mode. It cannot if the peer uses a newer list (a higher epoch), and so may be right. A
-	// peer in a mode without permission is not judged either: the loop below passes on what that peer reports about itself.
+	// known reports whether this node can tell if the peer's mode is wrong. A peer with a newer list (a higher epoch) may be following an
+	// agreement that this node has missed, so it is not judged. Nor is a peer in a mode without permission: the loop below passes on the
+	// problems that such a peer reports about itself.
 	known := func(p Peer) bool { return p.active() && p.Report.Mode.Permits() && p.Report.Epoch <= n.Agreed.Epoch }
 	// served says that some node still runs in the agreed mode. If the operator has switched every node from lease to quorum, none does,
 	// and the advice is to reset the members instead of editing all files back.
@@ -82,8 +83,9 @@ func (n *Node) otherModes() (all problems) {
 // lostQuorum reports a cluster that has left mode quorum by accident. Three nodes are in that mode by default, so deleting one member's
 // line from the configuration also changes the mode.
 func (n *Node) lostQuorum() (all problems) {
-	// AgreedBefore is the list on this node's disk, if the file now sets a mode that needs no list. ByEvidence is true in mode veto, which
-	// only asks the peers and the link, and cannot rule out a split brain.
+	// The node is then in mode veto (ByEvidence). In that mode a node takes a VIP unless a peer or the network shows another holder, so a
+	// split brain is possible. AgreedBefore is the list that the members had agreed on before the edit, and the other nodes may still hold
+	// VIPs by it.
 	agreed := n.AgreedBefore
 	if agreed.Mode == arbiter.ModeQuorum && n.Mode.ByEvidence() {
 		all.add(quorumLost, subject{member: n.Name}, n.Mode.String(), agreed.Mode.String(), agreed.String())
@@ -103,6 +105,7 @@ func (n *Node) ignoredBlock() (all problems) {
 func (n *Node) membership() (all problems) {
 	// The list may name a member as a node, although that member reports that it runs as a witness.
 	witnessAsNode := slices.IndexFunc(n.nodes(), func(p Peer) bool { return p.Report.Witness })
+	// A majority of two members is both of them, so without a bucket as the third voter the cluster survives no failure.
 	onlyTwoVoters := n.Mode == arbiter.ModeQuorum && len(n.Agreed.List) == 2 && n.Bucket == nil
 	why := n.Excluded
 	switch {

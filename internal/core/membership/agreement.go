@@ -28,9 +28,9 @@ type Agreement struct {
 	digest      string        // of the list in use
 	usedSince   time.Time     // when this run began to use that list
 	wait        time.Duration // how long a lease or a vote may last
-	removedAt   time.Time     // when a removed node may last have got permission; zero if none was removed
+	removedAt   time.Time     // the latest time at which a removed node may have received permission; zero if none was removed
 	frozenUntil time.Time     // no proposal for a next list is accepted before then
-	outlast     time.Duration // a value of State.Outlast, the wait for a slower node, that is certain to be on disk
+	outlast     time.Duration // how long another node may hold after its last renewal, as far as that is certain to be on disk
 
 	file      arbiter.Members // what the configuration says now
 	fileStale bool            // the file differs from the agreed list, and nobody has edited it
@@ -51,9 +51,9 @@ type Agreement struct {
 // edited since the last run, the operator wants that change.
 func New(self string, file arbiter.Members, disk State) *Agreement {
 	a := &Agreement{self: self, mode: file.Mode, disk: disk, draft: disk, contacts: map[string]contact{}}
-	// A file that has lost a member while the daemon was off may be an old copy from a backup. Treating that as an edit would remove a
-	// healthy node. So the file is recorded as already seen, and FileChanged then finds no edit. disk.File is the list that the file had in
-	// the last run, and disk.Members is the agreed one.
+	// disk.File is the list that the file had in the last run, and disk.Members is the agreed list. Suppose that the file has fewer members
+	// than in the last run, and differs from the agreed list. It may be an old copy that was restored from a backup, and treating it as an
+	// edit would remove a healthy node. So the file is recorded as already seen, and FileChanged finds no edit.
 	mayBeOldCopy := len(file.List) < len(disk.File.List) && !file.Same(disk.Members)
 	if mayBeOldCopy {
 		a.draft.File = file
@@ -100,13 +100,14 @@ func (a *Agreement) ExpiryOfPrevious() time.Time { return a.usedSince.Add(a.wait
 
 // PreviousExpired reports whether all votes that this member gave under the previous list have expired.
 func (a *Agreement) PreviousExpired(now time.Time) bool {
-	// Settled is stored once that wait has passed, so that a restart does not begin it again.
+	// MarkInForce sets Settled once those votes have expired, so that a restarted member does not wait for them again.
 	return a.disk.Settled || !now.Before(a.ExpiryOfPrevious())
 }
 
 // MarkInForce records in the draft that no permission from the previous list is left, so that a restart need not wait for that again.
 func (a *Agreement) MarkInForce(now time.Time) {
-	// The mark would otherwise land on a newer list in the draft, whose wait has not even begun.
+	// PreviousExpired is about the list on disk. If the draft already has a newer list, the wait for that list has not begun, so the draft
+	// must not be marked as Settled.
 	sameList := a.disk.Members.Epoch == a.draft.Members.Epoch
 	if sameList && !a.draft.Settled && a.PreviousExpired(now) {
 		a.draft.Settled = true
@@ -163,9 +164,9 @@ func (a *Agreement) Reset() arbiter.Members {
 // resetGap is how many epochs a Reset skips at least: the others may have agreed on lists that this member has not heard of.
 const resetGap = 1000
 
-// resetEpoch returns the epoch for a Reset. It depends on this member's address, so that two members which are reset while they cannot
-// reach each other get different epochs. When they meet again, the higher one wins. The epochs can be equal only if the last two bytes of
-// the addresses differ by a multiple of resetGap, which takes members outside one /23 network.
+// resetEpoch returns the epoch for a Reset. Two members may both be reset while they cannot reach each other. When they meet again, the
+// list with the higher epoch wins, so their epochs have to differ. The epoch therefore includes the last two bytes of this member's
+// address, modulo resetGap. That number is different for all hosts of one /23 network, but may be equal in a larger one.
 func (a *Agreement) resetEpoch() uint64 {
 	self, _ := a.file.Member(a.self)
 	ip := self.Address.As16()

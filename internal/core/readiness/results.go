@@ -22,7 +22,7 @@ import (
 // claim.
 type Results string
 
-// NoChecks says that there are none.
+// NoChecks says explicitly that a node has no checks. Empty Results only mean that the node's report does not list any.
 const NoChecks Results = "."
 
 // Mark is the state of one check. A report may contain a mark other than the constants below. Treat that as Unsettled.
@@ -33,7 +33,7 @@ const (
 	Absent    Mark = 0
 	Passes    Mark = '+'
 	Down      Mark = '-'
-	Unsettled Mark = '?' // it has no result yet, or is between the two
+	Unsettled Mark = '?' // the check has no result yet, or has only just begun to fail or to recover
 )
 
 // All returns the names with their marks. It accepts any text.
@@ -57,7 +57,7 @@ func (r Results) Of(check string) Mark {
 	return Absent
 }
 
-// With returns the results with one more.
+// With returns the results with the check appended, unless its mark is Absent.
 func (r Results) With(check string, mark Mark) Results {
 	if mark == Absent {
 		return r
@@ -104,8 +104,9 @@ func (n Node) apartFromChecks() Node {
 	return n.without(HealthFails, HealthRecovers, HealthPending, HealthDoubted)
 }
 
-// damage orders the broken nodes, the least broken first. A node on which only some health checks fail still serves the clients of the
-// others.
+// damage returns a sort key for Broken nodes, where lower is better, and 0 for any other node. A node that is Broken only because of its
+// health checks still serves the clients of the checks that pass, so its key is the number of checks that do not pass. A node that is
+// Broken for any other reason comes last.
 func (n Node) damage() int {
 	switch {
 	case n.Level != Broken:
@@ -136,22 +137,26 @@ func (n Node) ServiceIsDown() bool {
 // NotPassing returns the names that are marked, but not as passing.
 func (r Results) NotPassing() []string { return append(r.Marked(Down), r.Marked(Unsettled)...) }
 
-// NextToTry returns the node to which the holder should hand a claim whose VIP named silent answers nobody. The Name of the result is empty
-// if the holder should keep it. For example, the server on n1 does not listen on the VIP, although its own check passes. Only a move can
-// show whether n2 does better. The node must have no known fault, and one on which the VIP has answered before goes first.
+// NextToTry returns the node to which the holder should hand the claim because one of its VIPs does not answer. silent is the name of that
+// VIP's entry in Node.VIPs. The Name of the result is empty if the holder should keep the claim.
+//
+// For example, the server on n1 passes its own check but does not listen on the VIP. Only a move can show whether n2 does better. Among the
+// nodes that deserve a try, one on which the VIP has answered before goes first.
 //
 // usedToAnswer says that the holder has seen the VIP answer. If no node ever has, the check is probably wrong and clients may be served,
 // so the claim stays.
 func (r Ranking) NextToTry(holder Node, silent string, usedToAnswer bool) Node {
 	answeredThere := func(n Node) bool { return n.VIPs.Of(silent) == Passes }
 	deservesTry := func(n Node) bool {
-		// A node is skipped if this VIP was silent when it last held the claim, so that the claim does not circle. It is also skipped if
-		// another VIP was silent there which is not silent here, because a move would only trade one outage for another. VIPFailed says
-		// that some VIP was silent there, without saying which.
-		markIsLost := n.VIPs == "" && n.Has(VIPFailed) // a member of an older release drops the field VIPs when it relays a report
+		// A member of an older release drops the field VIPs when it relays a report. The finding VIPFailed then still says that some VIP
+		// was silent on n, but not which one, so it may have been this one.
+		markIsLost := n.VIPs == "" && n.Has(VIPFailed)
+		// If this VIP was silent when n last held the claim, another try would only send the claim in circles. If a different VIP was
+		// silent on n and is not silent on the holder, a move would trade one outage for another.
 		wasSilent := n.VIPs.Of(silent) == Down || n.VIPs.failsAlone(holder.VIPs) || markIsLost
 		// A node at the level Impaired or below may not serve all clients, and HealthDoubted means that a check has just begun to fail.
 		sound := n.Beside(holder.Checks).Level > Impaired && !n.Has(HealthDoubted)
+		// CheckFails means that a tracked script or process fails. It counts against n only if the holder has no such failure.
 		scriptFails := n.Has(CheckFails) && !holder.Has(CheckFails)
 		return n.Takes() && !wasSilent && sound && !scriptFails
 	}
