@@ -28,8 +28,8 @@ const pathLostAfter = 10 * time.Second
 // Seen returns the host's problems, as given by host, together with the problems between this node and others that perhaps only this
 // node can see. The daemon adds them to each report that it sends, so that every member can show them.
 //
-// Any change in the node's own problems makes it send a new report. The problems here are kept apart from those, so that they only travel
-// with reports that are sent anyway. The result is cached: with a thousand claims it may be three seconds old.
+// A change in the node's own problems makes it send a new report at once. A change in the result of Seen does not, and travels with the
+// next report that is sent anyway. The result is cached: with a thousand claims it may be three seconds old.
 func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem {
 	find := func() []health.Problem { return slices.Concat(host(), diagnose.Observed(view{n, now}.clusterFacts())) }
 	return n.reports.seen.problems(now, n, find)
@@ -37,6 +37,7 @@ func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem
 
 // judgement returns the overall verdict on the cluster.
 func (v view) judgement(facts *diagnose.Node) status.Judgement {
+	// This node is judged by a report, as its peers are. Ranks marks a report from a release that lists findings for ranking the nodes.
 	own := arbiter.Report{Node: v.n.cfg.Name, Clock: v.now.UnixMilli(), Disk: v.n.disk, Ranks: true}
 	for i, c := range v.n.inOrder() {
 		own.Claims = append(own.Claims, c.at(v.now).report())
@@ -71,14 +72,17 @@ func (v view) localFacts() *diagnose.Node {
 		p := n.peers.by[name]
 		h := status.Heard{Report: p.report, AgeMS: status.Age(v.now, p.seen), Fresh: v.hears(p), Mismatch: v.mismatch(p)}
 		h.Report.Node = name // it may never have reported
-		// p.seen is when the peer was last heard by any path, and p.direct when it was last heard without a relay. A layout is a digest of
-		// a node's addresses and services. If this node still has the last one that both shared, any difference was Edited on the peer.
+		// p.seen is when the peer was last heard by any path, and p.direct when it was last heard without a relay.
+		//
+		// A layout is a digest of a node's addresses and services, and p.commonLayout is the last one that both nodes had. If this node's
+		// layout is still that one, then any difference comes from an edit on the peer (Edited).
 		f.Peers = append(f.Peers, diagnose.Peer{
 			Heard: h, Name: name, Witness: p.witness, Stranger: k.IsStranger(v.now, name), Outside: slices.Contains(outside, name),
 			Renews: v.renews(p), Relayed: v.now.Sub(later(p.direct, n.started)) > pathLostAfter, ClaimOf: p.named,
 			Edited: p.commonLayout == f.Layout,
 		})
 	}
+	// Sources adds the facts about the sources of permission, such as the witness and the object-store bucket.
 	f.Sources(k, v.now)
 	for _, c := range n.inOrder() {
 		if is := c.at(v.now).claimFacts(); !is.Healthy() {
@@ -186,8 +190,11 @@ func (s claimView) failingChecks(in *instance) (checks []diagnose.Check) {
 
 // holdingFacts returns who holds the claim and what is wrong with that, or else why no node holds it.
 func (s claimView) holdingFacts() diagnose.Holding {
-	// Forced means held by `solovip take`. AdvertsOnly means that the holder is probably a node that still runs keepalived: some node has
-	// never been heard in the mesh, and for a whole master-down interval (hollowFrom) adverts have been the only sign of a holder.
+	// Forced means that this node holds the claim through `solovip take`.
+	//
+	// AdvertsOnly means that the holder probably still runs keepalived. Two things suggest that. Adverts keep arriving while some node has
+	// never been heard in the mesh (keepalived). And for a whole master-down interval, which ends at hollowFrom, those adverts have been
+	// the only sign of a holder.
 	h := diagnose.Holding{
 		Name:          s.cfg.Name,
 		Guarded:       s.hasGuards(),

@@ -16,9 +16,12 @@ import (
 // This file condenses the forecasts of forecast.go into two answers for the operator. Would a failover of a claim (a group of VIPs and
 // services) work now? And can this host be stopped without an outage?
 //
-// A forecast is the present state of a claim, from which f.after simulates the loss of members. Its giver is a node that has removed the
-// VIPs, and is still stopping its services. In the ranking of the nodes, one is "barred" if it would not take the claim, and "blocked" if
-// it would get no permission once the holder is gone.
+// A forecast is built on the present state of a claim. f.after(node, holds, lost) simulates what a node would decide if the member lost
+// failed now, and holds says whether that node has the claim already. f.giver is a former holder that has removed the VIPs, and is still
+// stopping its services.
+//
+// In the ranking of the nodes, a node is "barred" if it would not take the claim at all. It is "blocked" if it would accept a handover, but
+// could not take over from a dead holder, for example because it would get no permission.
 
 // rehearsalOf returns the result of a node's periodic takeover tests (see rehearsal.go), and its age in milliseconds. The age is -1 if
 // the node runs no such tests.
@@ -103,8 +106,8 @@ func (f forecast) stopCosts(next readiness.Ranking) wording.Phrase {
 	return wording.Phrase{}
 }
 
-// needed returns the members whose loss would force this node to release what it holds. Any one held claim answers for all, because all
-// claims have the same voters.
+// needed returns the members whose loss would force this node to release what it holds. All claims have the same voters, so it is enough to
+// simulate each loss for one held claim.
 func (n *Node) needed(now time.Time) (members []string) {
 	i := slices.IndexFunc(n.inOrder(), func(c *claim) bool { return c.is(Held) })
 	// Only the modes lease and quorum need permission (Needed). In the others, a holder depends on no other member.

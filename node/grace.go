@@ -14,8 +14,11 @@ import (
 // wait for as long as a kill takes.
 //
 // A claim is a group of VIPs and services that move together, and its guarded services are those that solovip starts and stops.
-// keeper.Needed is true in the modes that have permissions. cfg.GuardKill is how long the services may still take to stop once this node
-// has lost the right to the claim, and is 0 if their whole stop is no slower than a kill. c.again(t) has the claim evaluated again at t.
+// keeper.Needed is true in the modes that have permissions. c.again(t) has the claim evaluated again at t.
+//
+// cfg.GuardKill is how long the services may still take to stop once this node has lost the right to the claim. It is 0 if their whole stop
+// is no slower than a kill. If even the kill fails, a watchdog device, where there is one, resets the host. The time of that reset is
+// counted from the end of the grace period.
 
 // grace is the period in which guarded services may stop in an orderly way before they are killed.
 type grace struct {
@@ -26,8 +29,8 @@ type grace struct {
 	repeated bool // an earlier stop has failed
 }
 
-// begin records the start of a stop. permitted says that the stop may take its time. A stop that repeats a failed one keeps the earlier
-// deadline, because the watchdog's reset is based on it.
+// begin records the start of a stop. permitted says that the stop may take its time, and repeats that an earlier attempt has failed. A
+// repeated stop keeps the deadlines of that attempt, because the watchdog's reset is counted from them.
 func (g *grace) begin(now time.Time, permitted, repeats bool) {
 	g.began = time.Time{}
 	if !repeats {
@@ -49,8 +52,9 @@ func (s *services) watchGrace(now time.Time) {
 	if s.Held.State() != service.Stopping || g.began.IsZero() {
 		return
 	}
-	// If a reload has just changed the stop times, the other nodes may not know the new ones yet, or this stop may still use longer
-	// ones. Then the stop has to be supervised in any case.
+	// s.retimed is when a reload last changed the services' stop times, from which the next holder derives its wait. Just after such a
+	// reload, the other nodes may not know the new times yet, or this stop may still use the old, longer ones. The stop could then outlast
+	// the next holder's wait, so it is supervised even if GuardKill is 0.
 	retimed := !s.retimed.IsZero() && g.began.Sub(s.retimed) <= c.n.cfg.Timing.Wait
 	if c.cfg.GuardKill == 0 && !retimed {
 		return // the stop ends within the time that the next holder waits anyway
@@ -91,8 +95,9 @@ func (s *services) extendGrace(now time.Time) {
 		end.add(later(until, g.began)) // a zero until would count as no limit
 		c.again(c.permission.RenewAt(now, until))
 	case g.cut.IsZero():
-		// This mode has no permission, but the watchdog's reset is based on the end of the period. So that end is moved on every
-		// retryEvery, and is set twice as far ahead to allow for a late timer. It then passes only if the machine hangs.
+		// In a mode without permissions the stop may take as long as it needs, but the watchdog must not reset the host meanwhile. So the
+		// end of the period is postponed once per retryEvery, by twice that interval to allow for a late timer. The end is then reached
+		// only if the machine hangs.
 		end.add(now.Add(2 * retryEvery))
 		c.again(now.Add(retryEvery))
 	}

@@ -37,8 +37,8 @@ func (s claimView) mayLackBonus(rule tracking.Rule) bool {
 		return false
 	case !s.is(Held):
 		return true
-	// A missing bonus on the holder that no other node has either counts as an outage in the peers' status. An advisory tracker must never
-	// look like one, so it is not reported as a bonus.
+	// If the holder reports BonusMissing for a check that fails on all nodes, its peers show an outage. An advisory tracker must never
+	// cause that, so the holder reports it as TrackerLowers instead.
 	case rule.Advisory:
 		return false
 	case !rule.IsCheck():
@@ -53,7 +53,8 @@ func (s claimView) mayPassElsewhere(rule tracking.Rule) bool {
 	return slices.ContainsFunc(s.n.peers.nodes, func(name string) bool {
 		p := s.n.peers.by[name]
 		said, _ := p.report.Claim(s.cfg.Name)
-		// A peer is known to fail the check only if its priority is lowered, and the check is missing from its list of passing ones.
+		// A peer is known to fail the check only if its priority is lowered, and the check is missing from its list of passing ones. That
+		// list is not relied on for an older release (Ranks is false).
 		fails := said.Lowered && p.report.Ranks && !slices.Contains(p.report.Passing, rule.String())
 		return s.hears(p) && !fails
 	})

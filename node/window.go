@@ -58,8 +58,8 @@ func (c *claim) waitsToRelease() bool { return c.slot.Waits() && c.is(Held) }
 // waitsToGet reports whether only the window keeps this node from asking for the claim.
 func (c *claim) waitsToGet() bool { return c.slot.Waits() && c.is(Idle) }
 
-// stillWaits reports whether an action of the VRRP machine is no news for a claim that is queued for a slot, so that the claim need not be
-// evaluated again. Otherwise hundreds of queued claims would each be evaluated once per advert interval.
+// stillWaits reports whether a claim that is queued for a slot can ignore an action of its VRRP machine, because the action changes nothing
+// for it. Otherwise hundreds of queued claims would each be evaluated once per advert interval.
 func (in *instance) stillWaits(a vrrp.Action) bool {
 	want, wants := a.(vrrp.Want)
 	_, overdue := a.(vrrp.Overdue)
@@ -75,8 +75,9 @@ func (in *instance) stillWaits(a vrrp.Action) bool {
 // paceRefusal frees the claim's slot after the arbiter, which decides whether this node may take the claim, has said no.
 func (c *claim) paceRefusal(now time.Time) {
 	c.slot.EndBy(pacing.Take, now)
-	// This node wants a failback, and the refusal names a holder (verdict.Peer), but no recent report of that holder has arrived
-	// (preemption.holder). The next report will probably cure that, so the claim keeps its position in the queue.
+	// Suppose that this node wants a failback, and the arbiter knows of a holder (verdict.Peer), but no recent report of that holder has
+	// arrived (preemption.holder is empty). The holder's next report will probably let the failback go on, so the claim keeps its slot or
+	// its position in the queue.
 	if c.want == arbiter.WantPreempt && c.verdict.Peer != "" && c.preemption.holder == "" {
 		c.enterWindow(now, pacing.Failback)
 		return

@@ -52,6 +52,8 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 	if err != nil {
 		// The node will not run, so nothing may stay in place. ErrStopped means that the daemon was told to stop, which is no failure.
 		if err = errors.Join(err, d.recovery.CleanUpAll(d.bg.Ctx)); errors.Is(err, loader.ErrStopped) {
+			// DropStanding removes the static addresses and routes, and the instances' interfaces. That may be slow, so While keeps sending
+			// heartbeats to the guardian, the parent process that kills a silent daemon.
 			d.bg.Heart.While(d.host.DropStanding)
 			return nil
 		}
@@ -63,7 +65,8 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 	if err := d.recovery.Sweep(d.bg.Ctx); err != nil {
 		return err
 	}
-	// The node is created only after the sweep, because it must not release a claim whose services could not be stopped.
+	// A new node tells its peers that the claims of the previous process are released, and a peer may then start their services. So the
+	// node is created only after the sweep, which finds out whose services could not be stopped. Those claims are not released yet.
 	if d.node, err = node.New(d.claims.Settings().Node, d.recovery.Restored(restored)); err != nil {
 		return err
 	}
@@ -102,10 +105,13 @@ func (d *daemon) open(cfg *config.Config) (restored node.Restored, err error) {
 		return restored, err
 	}
 	d.sockets.SetSources(s)
+	// ShotJitter is a random delay that this process adds before it powers off ("shoots") a peer.
 	s.Node.ShotJitter = power.ShotJitter(cfg)
 	d.records.Store.MigrateMembers(s.Node.Members)
 	restored = d.records.Restore(s.Node.Name)
 	if cfg.Cluster != nil {
+		// If solovip has written the cluster block itself, the block may be older than the list that the members have agreed on (Enrolled).
+		// Asked keeps such a block from adding a removed node again.
 		s.Node.Members = member.Asked(cfg.Cluster, s.Node.Mode, restored.Enrolled.Members, restored.Enrolled.File, s.Self.Name)
 	}
 	if err := d.recovery.Adopt(d.bg.Ctx); err != nil {
@@ -173,6 +179,7 @@ func (d *daemon) finishJoin(commands *operator.Commands) {
 
 // start starts everything that produces events, or answers questions.
 func (d *daemon) start(socket net.Listener) {
+	// After a live upgrade, Resume keeps the notify scripts from running again for states that the previous process has reported.
 	d.notifier.Resume(d.recovery.Left != nil)
 	// Claims with errors in their configuration are left out. Their services are kept stopped here, because another node may be running
 	// them. A reload ends that by calling d.leftOut.

@@ -76,9 +76,11 @@ func (w *worker) callUnattended() {
 	go w.Unattended(ctx)
 }
 
-// awaitProgram reads the first byte of the program's file before a successor is started, and calls Unattended if the disk does not deliver
-// it by the time that call is due. The guardian could not time the start itself: while the kernel loads a program for a Go process with one
-// processor, that process runs nothing else.
+// awaitProgram waits until the program's file can be read, and calls Unattended if that call becomes due meanwhile.
+//
+// Starting a successor makes the kernel load that file. If the disk hangs, the start blocks the whole guardian, which runs with
+// GOMAXPROCS=1, and no timer could call Unattended. An ordinary read blocks only its own goroutine, so the disk is tested with a read of
+// one byte first.
 func (w *worker) awaitProgram(program string) {
 	read := make(chan struct{})
 	go func() {

@@ -2,9 +2,11 @@ package service
 
 import "time"
 
-// Group holds the state of all guarded services of one claim (a group of VIPs and services that move together), in two machines. A guarded
-// service is one that solovip starts and stops. A node is "fenced" when it has been forced to give the claim up, and must then run none of
-// them.
+// Group holds the state of all guarded services of one claim (a group of VIPs and services that move together), in two state machines. A
+// guarded service is one that solovip starts and stops. A machine orders a start or a stop (a Step), and a driver carries it out. The
+// driver reports the result, and any later failure, as an Observation.
+//
+// A node is "fenced" when it has been forced to give the claim up, and must then run none of the services.
 //
 // For a service with roles, such as a database, both machines act on the same server: Always runs it, and Held promotes it to primary.
 // They then have to take turns. The server must be up before it is promoted, and is restarted only after it has been demoted.
@@ -49,7 +51,8 @@ func (g *Group) EndPause(restart bool) {
 // Excuses reports whether an observation should not count because an operator has paused supervision. If so, pass it to
 // [Machine.ObserveInPause] instead of Observe.
 func (g *Group) Excuses(now time.Time, m *Machine, o Observation) bool {
-	// The result of a step always counts. Otherwise the machine would wait for it for ever.
+	// Only news about the services' health is excused. The result of a start or stop always counts, or the machine would wait for it for
+	// ever.
 	aboutHealth := o.Sign == Up || o.Sign == Broken
 	betweenSteps := m.Up() || m.state == Failed
 	return g.Paused(now) && aboutHealth && betweenSteps
@@ -76,12 +79,13 @@ func (g *Group) Observe(now time.Time, rules Rules, m *Machine, o Observation) O
 		return outcome
 	}
 	role := &g.Held
-	// The sign Down reports a verified stop, which for the role is a demotion. MayRun is false once nothing of it is left.
+	// The sign Down reports a verified stop. For the role, a stop is a demotion, and MayRun is false once the demotion is complete.
 	demoted := m == role && o.Sign == Down && !role.MayRun()
 	if demoted {
 		g.Always.recheck = true // the demotion may have stopped the server
 	}
-	// A server restarts as a replica. So its role is marked as failed too, because otherwise nothing would promote it again.
+	// A server that has failed comes back as a replica. If Held still took it for the primary, nothing would promote it again. So Held is
+	// marked as failed too, and no longer counts as serving (keepsRunning).
 	serverFailed := m != role && (outcome == Ended || outcome == NotStarted)
 	mayBePrimary := role.Up() || role.state == Starting || role.state == Prepared
 	if serverFailed && mayBePrimary {
