@@ -16,9 +16,7 @@ import (
 // gap was. The VIP may move in a second while the service needs ten more, and clients notice the sum. A claim is a group of VIPs and
 // services that move together.
 //
-// Guarded services are those that solovip starts and stops: services.Held run only on the holder, and services.Always on every node. A
-// tenure is what the history remembers of the claim's last holder. Its field gone is since when nobody has held the claim, and let says
-// that the holder released it itself.
+// Guarded services are those that solovip starts and stops: services.Held run only on the holder, and services.Always on every node.
 
 // serviceRun is what the history remembers about a claim's guarded services.
 type serviceRun struct {
@@ -29,9 +27,11 @@ type serviceRun struct {
 	unsure bool      // they may have run on an unreachable node, so the gap may have been shorter
 }
 
-// condition returns whether the claim's guarded services are running, failing or not yet serving on this node as the holder. They are
-// failing if one has failed and is not back, if one has ended during an operator's pause (Missed), or if their start has used up its time
-// limit (trialHasFailed).
+// condition returns whether the claim's guarded services are serving, failing or not yet serving on this node as the holder. They are
+// failing in three cases:
+//   - A service has failed and is not back yet.
+//   - A service has ended while an operator had paused the supervision (Missed).
+//   - Their start has used up its time limit (trialHasFailed).
 func (s claimView) condition() arbiter.Condition {
 	only, always := &s.services.Held, &s.services.Always
 	switch {
@@ -64,20 +64,22 @@ func (s claimView) conditionOn(holder string) (is arbiter.Condition, why string)
 	return r.Services, why
 }
 
-// watchService adds an event when the claim's guarded services fail, run again, or run on a new holder. The caller has to update the
-// tenure t, which says who holds the claim, first.
+// watchService adds an event when the claim's guarded services fail, run again, or run on a new holder. t is what the history remembers
+// about the claim's last holder, and the caller has to bring it up to date first.
 func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	v := &t.service
 	if !c.hasGuards() {
 		return
 	}
+	// Nobody has been known to hold the claim since t.gone. t.let says that the last holder released it, and did not just fall silent.
 	if !t.gone.IsZero() {
 		v.ends(t.gone, !t.let || h.n.missesNodes(now)) // the end is uncertain if the holder just vanished, or a node is unreachable
 		return
 	}
 	switch p := h.n.peers.by[t.holder]; {
 	case t.holder == h.n.cfg.Name:
-	// The holder is no member, or has reported (Incarnation) with a release from before the formats were numbered.
+	// Nothing can be known about the services if the holder is not a member, or runs a release that is too old to report on them. The
+	// reports of such a release have no format number. Incarnation is 0 until the first report arrives.
 	case p == nil, p.report.Incarnation != 0 && p.report.Format == format.Unnumbered: // that holder does not report on its services
 		*v = serviceRun{}
 		return
@@ -111,14 +113,14 @@ func (h *history) serviceRuns(now time.Time, c *claim, holder string, before ser
 	if before.failed == holder {
 		e.Why = wording.Restarted.String()
 	}
-	startedHere := holder == h.n.cfg.Name && shownSince(c).Equal(c.since) // and not adopted from the previous run
+	startedHere := holder == h.n.cfg.Name && shownSince(c).Equal(c.since) // false if the claim was adopted from an earlier daemon
 	switch {
 	case !before.down.IsZero():
 		e.GapMS = now.Sub(before.down).Milliseconds()
 		e.Unsure = before.unsure
 		e.AtLeast = before.failed != "" && !before.unsure // a failure is noticed some time after it began
 	case !startedHere:
-		return // this node has just started, and they may have run for long
+		return // this node has seen neither a gap nor the start, so the services may have been running for a long time
 	}
 	h.add(now, e)
 }

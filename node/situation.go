@@ -15,9 +15,8 @@ import (
 // This file gathers what `solovip explain` and the status need to say why a claim (a group of VIPs and services that move together) is
 // or is not on this node. It only collects values and chooses phrases. Package wording has the sentences.
 //
-// A claimView is a claim at one instant. A failback is the claim's return to the node with the higher priority, and s.damping decides how
-// long it has to wait. A node is "barred" if it may not hold the claim for a reason of its own, and "fenced" if it was forced to give the
-// claim up, and has to stay out until that is cleared.
+// A claimView is a claim at one instant. A node is "barred" if it may not hold the claim for a reason of its own. It is "fenced" if it was
+// forced to give the claim up, and has to stay out until that is cleared.
 
 // situation returns the claim's state on this node as a plain value, which package wording turns into an explanation.
 func (s claimView) situation() wording.Claim {
@@ -45,7 +44,7 @@ func (s claimView) situation() wording.Claim {
 	if stores := s.n.keeper.States(s.now); len(stores) > 0 { // the witness's etcd or a bucket, if the mode has one
 		c.ThirdVoter = stores[0].Name
 	}
-	// This node has put off its request for a failback, for example because it could not keep the claim without the holder's vote.
+	// This node has put off asking a holder of lower priority for the claim, for example because it depends on that holder's vote.
 	if s.now.Before(s.request.postponed) {
 		c.Postponed = &wording.Postponed{Why: s.whyPostponed()}
 	}
@@ -66,9 +65,13 @@ func (s claimView) heardMaster() *wording.Master {
 	return &wording.Master{Name: name, Priority: m.MasterPriority(), NoPreempt: mayNotPreempt && m.Priority() > m.MasterPriority()}
 }
 
-// cutOff describes what this node can still see, if unreachable voters are all that keeps it from the claim. Otherwise it returns nil. It
-// collects the signs that another node is running, because a forced takeover would then cause a split brain: a Stranger is a member that
-// sends with a different mesh key, a Station is a host on the link that answers ARP for a VIP, and an Advertiser sends VRRP adverts.
+// cutOff describes what this node can still see, if unreachable voters are all that keeps it from the claim. Otherwise it returns nil.
+//
+// An operator may want to force a takeover in this situation, which causes a split brain if another node is still running. So the result
+// includes three signs of such a node:
+//   - Stranger is a member that sends with a different mesh key.
+//   - Station is a host on the link that answers ARP for a VIP.
+//   - Advertiser is a host that sends VRRP adverts.
 func (s claimView) cutOff() *wording.CutOff {
 	faulty := slices.ContainsFunc(s.instances, func(in *instance) bool { return in.fault.Code != "" })
 	permissionWouldHelp := s.is(Idle) && !faulty && s.n.keeper.Exclusion().Code == "" // Exclusion: the list of members rules this node out
@@ -84,8 +87,8 @@ func (s claimView) cutOff() *wording.CutOff {
 	return cut
 }
 
-// whyFailbackWaits explains why this node does not take the claim from a holder of lower priority. It returns the zero Phrase if nothing
-// is being waited for.
+// whyFailbackWaits explains why this node delays a failback, that is, does not yet take the claim from a holder of lower priority. Package
+// damping decides on the delay, and this function picks the phrase for its reason. It returns the zero Phrase if there is no delay.
 func (s claimView) whyFailbackWaits() wording.Phrase {
 	holder := s.knownHolder().name
 	outranksHolder := s.n.peers.isNode(holder) && s.judgePeer(holder).Priority < s.priority()
@@ -133,9 +136,9 @@ func timeLeft(now time.Time, w damping.Wait) time.Duration {
 	return max(w.Until.Sub(now).Round(time.Second), time.Second)
 }
 
-// staysBusy returns how much longer this holder keeps the claim although the guard's check fails, because the service is probably just
-// overloaded. It returns 0 if the claim is not being kept for that reason. That includes a check that fails on the next node too, because a
-// move would then be pointless anyway.
+// staysBusy returns how much longer this holder keeps the claim although the named guard's health check fails. The holder delays the
+// handover (reliefWait) if the service is probably just overloaded. The result is 0 if the claim is not being kept for that reason. It is
+// also 0 if the check fails on the successor too, because the claim then stays for another reason: a move would not help.
 func (s claimView) staysBusy(guard string) time.Duration {
 	next := s.peerRanking().Successor()
 	wait := s.reliefWait(next)

@@ -20,10 +20,10 @@ import (
 // link can forge or replay such packets, so they only change the wording of a problem, and never the verdict.
 type Contacts struct {
 	Self    string
-	MovedTo netip.Addr // this node's address in the agreed list, if it runs at another one
+	MovedTo netip.Addr // the address by which the members know this node; set only if it differs from Address
 	// LacksMovedTo says that the host does not have that address, so writing it into the cluster block would not help.
 	LacksMovedTo bool
-	Address      netip.Addr // at which this node runs
+	Address      netip.Addr // the address at which this node runs
 	// AwaitsJoin says that `solovip join` has left this node in standby mode until the other node of its pair has joined, too.
 	AwaitsJoin bool
 	Peers      []Contact
@@ -49,6 +49,10 @@ const (
 	finishMove = "set this node's address to {1} in the cluster block, then: systemctl restart solovip"
 )
 
+// Each Row is the template of a problem: its kind, severity, text and remedy. Row.of fills in {1}, {2} and so on from the arguments that
+// follow the subject, and quotes {word 3} for the shell. The subject is left empty in this file, because only the text and the remedy
+// (Next) are copied into an existing problem.
+//
 //nolint:gochecknoglobals // a table
 var (
 	keyOutOfStep = Row{
@@ -129,7 +133,8 @@ func (c Contacts) blameOwnKey(all problems) {
 
 // blameOwnAddress explains the problems of a node that the others no longer talk to, because they know it by another address.
 func (c Contacts) blameOwnAddress(all problems) {
-	// This finds the problem which says that the list of members excludes this node. Only that problem and its effects are reworded.
+	// The problem "the list of members excludes this node" is of kind Members and names no member. Only that problem is reworded, and the
+	// problems that follow from it are demoted.
 	i := slices.IndexFunc(all, func(p health.Problem) bool { return p.Kind == health.Members && p.Member == "" })
 	if i < 0 {
 		return
@@ -178,7 +183,7 @@ func blameCertificate(all problems) {
 
 // absenceOf returns a function that matches the plain problem "member is unreachable".
 func absenceOf(member string) func(health.Problem) bool {
-	// A problem of this kind with About is a narrower one, such as the loss of one of several network paths.
+	// If About is set, the problem is a narrower one, such as the loss of one of several network paths to the member.
 	return func(p health.Problem) bool { return p.Kind == health.Unheard && p.Member == member && p.About == "" }
 }
 

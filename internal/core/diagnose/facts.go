@@ -11,8 +11,8 @@ import (
 	"github.com/solovip/solovip/vrrp"
 )
 
-// This file defines the input of the diagnosis: a snapshot of what one node knows, which package node fills in. The rules in the other
-// files turn it into problems with remedies.
+// This file defines the input of the diagnosis: a snapshot of what one node knows, which package node fills in. Two functions turn it into
+// problems with remedies: [Local] finds the problems of this node, and [Cluster] those of the whole cluster.
 //
 // A claim is a resource group: VIPs and services that move together. Its holder is the node that has it. The members of the cluster
 // exchange reports over a network called the mesh.
@@ -22,15 +22,15 @@ type Node struct {
 	Name, ModeInWords string
 	Mode              arbiter.Mode
 	Uptime            time.Duration
-	Wait              time.Duration // how long others wait for this node after a failure, by its configuration
+	Wait              time.Duration // the configured time that other nodes wait before they take over from this one
 	Layout            string        // a digest of the claims' addresses and services, which nodes compare
 	MeshPort          uint16
 	WitnessPorts      []uint16
 	Standby           bool
 	LedgerError       string // why the ledger, which is the history of fencings, cannot be written
 	Watchdog          *status.Watchdog
-	Agreed            arbiter.Members // the list of members in use
-	AgreedBefore      arbiter.Members // the stored list, if the file now sets a mode that needs none
+	Agreed            arbiter.Members // the list of members that the cluster has agreed on
+	AgreedBefore      arbiter.Members // the last agreed list, if the configuration has since changed to a mode without one
 	Excluded          arbiter.Reason  // why the list forbids this node to hold anything
 	Unlisted          bool            // the members have agreed on a list without it
 	MembersError      string          // what has to be corrected in the cluster block
@@ -38,13 +38,14 @@ type Node struct {
 	Bucket            *Bucket
 	Parting           Parting
 	Rehearsal         Failure
-	Failover          *status.Failover // only Cluster needs it
+	Failover          *status.Failover // only the function Cluster reads it
 	Peers             []Peer           // the nodes, then the witnesses
 	Claims            []Claim          // those that are not Healthy, sorted by name
-	Holdings          []Holding        // all claims, sorted by name; Local does not need them
+	Holdings          []Holding        // all claims, sorted by name; the function Local does not read them
 }
 
-// Parting describes the vote that another node left at its clean shutdown, if this node's permission depends on that vote alone.
+// Parting describes a parting vote: a vote with a time limit, which a node leaves to its peer at a clean shutdown. It is filled in only
+// while this node holds its claims by that vote alone. Left is the time until the vote expires.
 type Parting struct {
 	Node string // the node that left the vote; empty if this node depends on none
 	Left time.Duration
@@ -54,7 +55,7 @@ type Parting struct {
 // passed.
 type Failure struct {
 	Why, Next string
-	Link      bool // the node's port is dead
+	Link      bool // the failure is that this node's network port is dead
 }
 
 // Heard returns what the other members have last reported.
@@ -73,7 +74,7 @@ type Witness struct {
 	Alive        bool          // etcd has answered well after the witness's last report, so its host is up
 	WarmingUp    bool          // this node has not been connected for long enough to take a claim over
 	OtherUser    string        // a node that uses another witness
-	FormerHolder string        // a node whose leases in the old format 1 delay their migration
+	FormerHolder string        // a node whose leases are in an old format; the store is unusable until they are migrated
 }
 
 // Bucket is the state of the object-store bucket that a cluster of two nodes may use as its third voter.
@@ -88,8 +89,8 @@ type Peer struct {
 	Name     string
 	Witness  bool
 	Stranger bool           // its packets have another mesh key or cluster name, so it belongs to another cluster
-	Outside  bool           // it takes no part in this cluster, and may hold in another one
-	Renews   bool           // it renews at the witness, although the mesh does not hear it
+	Outside  bool           // it takes no part in this cluster, and may hold claims in another one
+	Renews   bool           // it renews its lease at the witness, although its reports do not arrive over the mesh
 	Relayed  bool           // it has not been heard directly for a while
 	Edited   bool           // its Layout once matched this node's, so a difference comes from an edit there
 	ClaimOf  map[string]int // address or service -> index in Report.Claims
@@ -99,13 +100,13 @@ type Peer struct {
 type Claim struct {
 	Name      string
 	Conflicts []status.Conflict // other hosts that use the claim's addresses while it is held here
-	Rival     string            // with Conflicts: the member that sends adverts of a higher priority
+	Rival     string            // a member that sends VRRP adverts of a higher priority during those conflicts
 	Services  Services
 	Discarded *vrrp.Discarded // why the holder's adverts are not accepted
 	Fencing   *fencing.Record // set while this node is fenced: it has had to give the claim up, and may not take it until that is cleared
-	Rescuable bool            // with Fencing: only `solovip take` would help
-	Manual    bool            // with Fencing: only an operator can clear it
-	CutOff    bool            // with Fencing: nobody could give this node permission
+	Rescuable bool            // this node is fenced, and only a forced takeover (`solovip take`) would help
+	Manual    bool            // this node is fenced, and only an operator can clear that
+	CutOff    bool            // this node is fenced, and could reach nobody who might permit it to hold the claim
 	Health    []FailedHealth
 	Instances []Instance // those with a fault or a failing check
 }
@@ -119,9 +120,9 @@ func (c Claim) Healthy() bool {
 // nothing is wrong.
 type Services struct {
 	Problem       Row
-	Names, Detail string   // {1} and {2} of the row
+	Names, Detail string   // the values for the placeholders {1} and {2} in the text of Problem
 	IDs           []string // units, or names of guards
-	Unheard       []string // the silent nodes that their start waits for
+	Unheard       []string // the unreachable nodes for which the start of the services is waiting
 }
 
 // Instance is a VRRP instance.
@@ -133,7 +134,7 @@ type Instance struct {
 
 // Check is a tracker that lowers the priority of an instance.
 type Check struct {
-	ID, Name, Effect string // "script chk", "chk", "script chk is down (-2)"
+	ID, Name, Effect string // for example "script chk", "chk" and "script chk is down (-2)"
 	Bonus            bool   // its weight is positive, and it may be up on one node by design
 }
 
@@ -143,12 +144,12 @@ type Holding struct {
 	Guarded             bool
 	Forced              bool           // held by `solovip take`
 	Advertiser          string         // the member or address that is known as the holder only from VRRP adverts
-	AdvertsOnly         bool           // this node leaves it to a holder that may run keepalived
+	AdvertsOnly         bool           // this node leaves the claim to a holder that may still run keepalived
 	AdvertsLost         string         // the holder, if its adverts do not arrive
-	LostIn, LostOn      string         // with AdvertsLost: the first such instance, and its interface if it has one
-	OtherName           string         // says which node holds the addresses in a claim of another name
-	Addresses, Services []string       // as in reports; only while the layouts differ
-	NoSpare             arbiter.Reason // why nobody would take it over; only Cluster needs it
+	LostIn, LostOn      string         // the first instance that misses those adverts, and its interface if it has one
+	OtherName           string         // a sentence, set if another node holds these addresses under a different claim name
+	Addresses, Services []string       // what the claim consists of; set only while the nodes differ in their Layout
+	NoSpare             arbiter.Reason // why no other node would take the claim over; only the function Cluster reads it
 	Vacancy             *Vacancy
 	FutileChecks        *FutileChecks
 	MissingChecks       []MissingCheck

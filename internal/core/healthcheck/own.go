@@ -12,8 +12,11 @@ type Backups struct {
 	Failed   bool      // the check of at least one backup counts as failed
 }
 
-// Compare records what the backups have found. Call it after each result of the holder's request to its own VIP. If a backup was served
-// while the holder's request kept failing, the holder distrusts its own request until that passes again or a backup fails too.
+// Compare records what the backups have found. Call it after each result of the holder's request to its own VIP.
+//
+// If a backup is served while the holder's own check is Down, the holder's request is evidently misleading. The holder remembers that in
+// m.misleads, so that it does not give up a working VIP when that backup later stops reporting. It trusts its own request again when the
+// request passes, or when a backup's check fails and no backup is served.
 func (m *Monitor) Compare(b Backups) {
 	m.answersBackup = !b.Answered.IsZero()
 	switch {
@@ -31,7 +34,8 @@ func (m *Monitor) Compare(b Backups) {
 // Contradicted reports whether the holder's own request fails, although clients are probably served.
 func (m *Monitor) Contradicted() bool { return m.State.Failed() && (m.answersBackup || m.misleads) }
 
-// SilentSince returns since when the VIP has answered neither the holder nor a backup; zero if that is not so.
+// SilentSince returns the time since which the VIP has answered neither the holder nor a backup. It returns the zero time if the holder's
+// check is not Down, or if the backups' results contradict it.
 func (m *Monitor) SilentSince() time.Time {
 	switch {
 	case m.State != Down || m.Contradicted():

@@ -5,9 +5,11 @@ import (
 	"time"
 )
 
-// Schedule decides when each of a node's health checks runs, and owns their monitors. Call Start at the Deadline, run what it returns,
-// and pass each result to Finish. A check never has two runs at once, so a hanging service cannot pile up requests. The zero Schedule is
-// empty. A Monitor turns the results of one check into a state, such as passing or down.
+// Schedule decides when each of a node's health checks runs. It keeps a Monitor for each check, which turns the results into a state such
+// as passing or down. The zero Schedule is empty.
+//
+// Call Start at the Deadline, run what it returns, and pass each result to Finish. A check never has two runs at once, so a hanging service
+// cannot pile up requests.
 type Schedule struct {
 	monitors []*Monitor
 	byCheck  map[Check]*Monitor
@@ -37,7 +39,7 @@ func (s *Schedule) Configure(now time.Time, checks []Check) {
 // Monitors returns the monitors of all checks, in the order of the configuration.
 func (s *Schedule) Monitors() []*Monitor { return s.monitors }
 
-// Of returns the monitor of a check. That of a check which is not configured yet is Pending.
+// Of returns the monitor of a check. For a check that is not configured yet, it returns a new monitor in the state Pending.
 func (s *Schedule) Of(c Check) *Monitor {
 	if m := s.byCheck[c]; m != nil {
 		return m
@@ -52,10 +54,10 @@ func (s *Schedule) Deadline() time.Time { return s.deadline }
 type Run struct {
 	Number   uint64
 	Check    Check
-	OnHolder bool // with TriesVIP: this node has the VIP
-	// Held lists the VIPs on this node that would move if the check failed. Start leaves it empty, and the caller fills it in if the last
-	// failure suggests an overload. The code that runs the check then also looks for client traffic at those VIPs, because an overloaded
-	// holder may keep them only while it still serves somebody.
+	OnHolder bool // the check is sent to a VIP, and this node holds that VIP
+	// Held lists VIPs at which the run should also look for client traffic. An overloaded holder may fail its check, but keeps its VIPs as
+	// long as it still serves somebody. Start leaves Held empty. If the last failure suggests an overload, the caller fills in the VIPs on
+	// this node that depend on the check.
 	Held VIPs
 }
 
@@ -73,7 +75,7 @@ func (s *Schedule) Start(now time.Time) (runs []Run) {
 				runs = append(runs, Run{Number: m.run, Check: m.Check, OnHolder: m.Of.Own})
 			}
 		}
-		if now.Before(m.due) { // otherwise its run takes longer than the interval, and Finish makes it due
+		if now.Before(m.due) { // an overdue check is still running; Finish sets the deadline for it
 			s.dueBy(m.due)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 // Member is the input of [Judge]: a member's name and its latest report.
 type Member struct {
 	Name   string
-	Report *arbiter.Report // its last one
+	Report *arbiter.Report // the member's latest report
 	Heard  bool            // that report is recent
 }
 
@@ -32,16 +32,16 @@ type Node struct {
 	Findings []Finding // the worst first
 
 	Checks Results // the results of its health checks; empty if its report does not include them
-	VIPs   Results // of try_vip, when it last held the claim
+	VIPs   Results // the results of the checks that were sent to the VIPs (option try_vip) when it last held the claim
 
 	Barred  arbiter.Reason // why the node would not take the claim, or is releasing it; zero if it would take it
 	Blocked arbiter.Reason // why it could not take over from a holder that is lost, although a handover would work
-	// LastResort says that Barred ends as soon as no other node has the claim or would take it.
+	// LastResort says that the node would take the claim despite Barred if no other node held it or were willing to take it.
 	LastResort bool
 
 	Willing     bool // the node is reachable and not barred, although it may still be between two VRRP states
 	Unreachable bool // the node's reports have stopped without an announced shutdown
-	Preempts    bool // it asks a holder of lower priority for the claim, or does not say
+	Preempts    bool // the node asks a holder of lower priority for the claim; assumed unless its report says nopreempt
 	Older       bool // the node runs an older release that reports no findings
 	Untold      bool // that release is so old that it does not report missing addresses either
 }
@@ -82,7 +82,7 @@ func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
 		Checks: Results(reported.Checks),
 		VIPs:   Results(reported.VIPs),
 	}
-	// A release that does not set Ranks sends no findings, so they have to be derived from the other fields of its report.
+	// An older release sends no findings, and leaves Report.Ranks false. Its findings are derived from the other fields of its report.
 	if n.Older {
 		n.Findings = olderFindings(m.Report, reported)
 		n.Untold = !saysWhatItLacks(m.Report)
@@ -95,7 +95,8 @@ func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
 	} else {
 		n.Blocked = arbiter.Because(m.Report.BlockedCode, m.Report.Blocked)
 	}
-	// A node that is starting or letting go would not take a handover, which would leave the claim without a holder.
+	// Only a node in the VRRP state BACKUP accepts a handover. A handover to one that is still starting or releasing the claim would leave
+	// the claim without a holder.
 	betweenStates := n.Takes() && reported.State != "BACKUP"
 	if betweenStates {
 		n.Barred = arbiter.Because(arbiter.ReasonOther, "it is "+reported.State)
@@ -131,7 +132,7 @@ func (n Node) Worst() Finding { return n.first(func(Row) bool { return true }) }
 // An outage alone is no reason for a move: a restart may end it, or no other node may do better.
 func (n Node) Outage() Finding { return n.first(func(r Row) bool { return r.Outage }) }
 
-// OutageAmong is Outage for findings that are in no report yet. It sorts them in place.
+// OutageAmong is like [Node.Outage] for a list of findings that is not part of a report yet. It sorts the list in place.
 func OutageAmong(findings []Finding) Finding {
 	slices.SortStableFunc(findings, worstFirst)
 	return Node{Findings: findings}.Outage()
@@ -143,12 +144,14 @@ func (n Node) FailedTrial() bool { return n.Has(ServiceFailed) || n.Has(VIPFaile
 // Lowered reports whether a tracker lowers the node's priority.
 func (n Node) Lowered() bool { return n.first(func(r Row) bool { return r.Lowers }).Code != "" }
 
-// Lowering returns the names of the trackers that lower the node's priority. Of an older release it may return only some.
+// Lowering returns the names of the trackers that lower the node's priority. The list may be incomplete if the node runs an older release.
 func (n Node) Lowering() (names []string) {
 	for _, f := range n.Findings {
 		if !f.Code.row().Lowers {
 			continue
 		}
+		// A report has room for only one finding per code. The finding's first subject names one tracker, and its last subject lists the
+		// other trackers with the same code.
 		names = append(names, f.Subjects[0])
 		if further := f.Subjects[2]; further != "" {
 			names = append(names, strings.Split(further, nameSeparator)...)

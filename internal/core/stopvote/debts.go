@@ -7,15 +7,16 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// A node that shuts down while the witness is unreachable leaves a lasting vote, by which the other nodes can keep holding. When the
-// node comes back, they may not know that yet. If it took a claim then, there would be two holders. So it keeps a debt to each node
-// until that node is known to have stopped counting the vote, and then waits out a quiet time.
+// Suppose that the witness is unreachable and node B shuts down. B leaves a "lasting vote", so that node A can keep its claims (groups of
+// VIPs and services that move together). The vote has no time limit, and is valid until the witness answers again. When B comes back, A may
+// not know that yet and may still rely on the vote. If B took a claim then, there would be two holders.
 //
-// A lasting vote has no time limit, and is valid until the witness answers again. A claim is a group of VIPs and services that move
-// together. A run is one start of a daemon, and is identified by a number, its incarnation. A "wait" is the time after which an unrenewed
-// permission has certainly expired.
+// So B keeps a "debt" to each node that may still rely on its vote. When the last debt is cleared, B waits out a quiet time in which the
+// permissions based on the vote expire. Only then may B take a claim.
+//
+// A run is one start of a daemon, and is identified by a number, its incarnation.
 
-// Debt is a node that may count a vote which this node has left.
+// Debt names a node that may still rely on this node's lasting vote.
 type Debt struct {
 	arbiter.Member
 	// Start is the node's newest known incarnation; 0 means not known. If the node was removed from the members, another machine may
@@ -23,12 +24,14 @@ type Debt struct {
 	Start uint64
 }
 
-// QuietWaits is how many waits, by the slowest timing of all nodes, a node takes nothing after its last debt is cleared. The others
-// count its vote for one wait after the witness has answered them, and a permission by that vote ends within a second one. The third
-// is for clocks that run at different rates.
+// QuietWaits is the length of the quiet time, in waits. A wait is the time after which an unrenewed permission has certainly expired, by
+// the slowest timing of all nodes.
+//
+// The first wait is needed because the other nodes still count the vote for that long after the witness has answered them. The second lets
+// the last permission based on the vote expire. The third allows for clocks that run at different rates.
 const QuietWaits = 3
 
-// Debts keeps a node that is back from taking anything while another one may hold by its lasting vote.
+// Debts keeps a restarted node from taking a claim while another node may still hold one by the lasting vote that it left.
 type Debts struct {
 	voteOut bool   // the disk has a lasting vote of an earlier run
 	owed    []Debt // the nodes that may not know yet that this node is back
@@ -38,8 +41,8 @@ type Debts struct {
 // Owing returns the Debts of a node whose lasting vote these nodes may count.
 func Owing(nodes []Debt) Debts { return Debts{voteOut: true, owed: nodes} }
 
-// Merge returns the earlier debts, and those of the present nodes that they lack. An earlier debt stays even if its node was removed
-// from the members: that node may not know, and go on holding.
+// Merge returns the earlier debts, plus a debt for each present node that is not among them. An earlier debt stays even if its node was
+// removed from the members, because that node may not know of its removal and may go on holding.
 func Merge(earlier, present []Debt) []Debt {
 	all := slices.Clone(earlier)
 	for _, node := range present {
@@ -57,19 +60,20 @@ func (d *Debts) VoteOut() bool { return d.voteOut }
 // Owed returns the nodes that may not know yet that this node is back.
 func (d *Debts) Owed() []Debt { return slices.Clone(d.owed) }
 
-// Any reports whether there is such a node.
+// Any reports whether some node may not know yet that this node is back.
 func (d *Debts) Any() bool { return len(d.owed) > 0 }
 
-// Owes reports whether one of them has this name.
+// Owes reports whether there is a debt to a node of this name.
 func (d *Debts) Owes(name string) bool {
 	return slices.ContainsFunc(d.owed, func(debt Debt) bool { return debt.Name == name })
 }
 
-// Clear ends the debt to a node that stops counting the vote: it has answered this run, or it renews at the witness. In the second
-// case renewing is its incarnation there, and otherwise 0.
+// Clear ends the debt to the named node. Call it when that node stops relying on the vote, which shows in one of two ways. If the node has
+// answered this node since the restart, pass 0 as renewing. If it is renewing its lease at the witness, pass its incarnation.
 func (d *Debts) Clear(name string, members []arbiter.Member, renewing uint64) {
 	d.owed = slices.DeleteFunc(d.owed, func(debt Debt) bool {
-		// The name is not enough. A new machine may have it, while the removed one still holds by the vote.
+		// The name is not enough: a replacement machine may have it, while the removed machine still holds claims by the vote. So the
+		// debt's node must still be a member at the same address, or be the very run that is renewing.
 		stillMember := slices.Contains(members, debt.Member)
 		sameRun := debt.Start != 0 && debt.Start == renewing
 		return debt.Name == name && (stillMember || sameRun)
@@ -82,7 +86,7 @@ func (d *Debts) ClearAll() { d.owed = nil }
 // SkipQuiet lets the vote end without a quiet time, for a forced takeover.
 func (d *Debts) SkipQuiet() { d.quiet = true }
 
-// Step is what a node with a vote out has to do next.
+// Step is what a node has to do next while its lasting vote is still on disk.
 type Step uint8
 
 // The steps.
@@ -92,7 +96,7 @@ const (
 	EraseVote        // remove the vote from the disk
 )
 
-// Advance moves a vote that is out towards its end. quietUntil is the end of the quiet time, once that has begun.
+// Advance returns the next step towards withdrawing the lasting vote. quietUntil is the end of the quiet time, once that has begun.
 func (d *Debts) Advance(now, quietUntil time.Time) Step {
 	switch {
 	case d.Any(): // that node may go on renewing by the vote, so no time is long enough

@@ -2,15 +2,19 @@ package trust
 
 import "slices"
 
-// Nodes get their leases from the witness, an etcd cluster. If it is reinstalled, a different etcd cluster answers at the same address. A
-// node that switched to it at once could get a lease there while its peer still holds one from the old cluster, and both would have the
-// VIP. This file decides when the switch is safe. A node is "unmoved" until it has a record at the new cluster. The cluster that this node
-// currently uses is the "trusted" one, and the different one is the "candidate".
+// Nodes get their leases from the witness, an etcd cluster. If the witness is reinstalled, a different etcd cluster answers at the same
+// address. A node that switched to it at once could get a lease there while its peer still holds one from the old cluster, and both would
+// have the VIP. This file decides when a node may switch from the cluster that it uses (the "trusted" one) to the new one (the
+// "candidate").
+//
+// Nodes do not switch at the same instant. So a node that switches lists its peers as "unmoved", and takes nothing by a lease while any
+// peer is on that list. A peer comes off the list when it has written its own record to the new cluster, which shows that it has switched
+// too.
 
 // Peer is what this node knows about which etcd cluster another node uses as its witness.
 type Peer struct {
 	Name      string
-	Cluster   uint64 // the etcd cluster that it has last reported to see; 0 means not known
+	Cluster   uint64 // the ID of the etcd cluster that the peer sees, according to its last report; 0 means not known
 	Stopped   bool   // that report was its last one before a clean shutdown
 	Reachable bool   // that report is current
 }
@@ -27,7 +31,8 @@ func (p Peer) MayHoldElsewhere(trusted uint64, unmoved []string) bool {
 	if usesAnother && !p.Stopped {
 		return true
 	}
-	// A node reports a cluster as soon as it sees it, which is before it switches. And a restart here forgets all reports.
+	// The report alone does not prove that the peer has switched, because a peer reports a new cluster as soon as it sees it. This node
+	// also forgets all reports when it restarts. The list of unmoved nodes is stored on disk, and covers both cases.
 	return slices.Contains(unmoved, p.Name)
 }
 
@@ -64,9 +69,9 @@ func Next(f Facts) Step {
 	}
 	allListed := slices.EqualFunc(f.Peers, f.Unmoved, func(p Peer, name string) bool { return p.Name == name })
 	switch {
-	case !allListed: // a node that sees the candidate has not switched yet, and may go back
+	case !allListed: // a peer may see the candidate without having switched, and may still go back to the old cluster
 		return ListUnmoved
-	case !f.Stored: // a restart would keep the new witness, and forget who may hold at the former one
+	case !f.Stored: // after a restart, this node would use the new cluster without knowing who may still hold a lease at the old one
 		return AwaitDisk
 	}
 	return Switch
