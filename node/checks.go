@@ -12,13 +12,14 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// In this file, a check is a tracked script or process, as in keepalived's track_script. Its result changes the VRRP priority. The file
-// turns failing checks into findings, which are the problems by which the nodes are ranked. It also detects checks that could never move
-// their claim (a group of VIPs and services that move together). A "bonus" is a check with a positive weight, n.tracked has the last result
-// of each tracker, and a claimView is a claim at one instant.
+// A check is a tracked script or process, as in keepalived's track_script, whose result changes the VRRP priority. This file turns failing
+// checks into findings. A finding is a problem that a node reports to its peers, so that the healthiest node can be chosen for a claim (a
+// group of VIPs and services that move together).
+//
+// The file also detects checks whose failure could never move the claim to another node, so that the operator can be warned.
 
 type (
-	// Passed reports a successful run of a tracked script. The node ignores it, because Tracked reports every change of a result.
+	// Passed reports a successful run of a tracked script. Nothing sends it, and the node ignores it: results arrive as Tracked events.
 	Passed struct {
 		Tracker Tracker
 		Began   time.Time
@@ -44,8 +45,8 @@ func (c *claim) trackRules() iter.Seq[tracking.Rule] {
 	}
 }
 
-// listBonuses gives n.checks the current tracking rules, from which it picks the checks with a positive weight. Call it after the
-// configuration has changed.
+// listBonuses tells n.checks which tracking rules are configured. n.checks keeps the "bonuses", which are the checks with a positive
+// weight, for learnCommonChecks. Call listBonuses after the configuration has changed.
 func (n *Node) listBonuses() {
 	var rules []tracking.Rule
 	for _, c := range n.inOrder() {
@@ -54,12 +55,16 @@ func (n *Node) listBonuses() {
 	n.checks.Configure(rules)
 }
 
-// learnCommonChecks stores the checks that have passed here and on another node at the same time for long enough. Such a check is not
-// one that passes only on a database's primary, so from now on its failure counts as a problem.
+// learnCommonChecks finds out which bonuses should pass on every node, and has them stored.
+//
+// A bonus may be an ordinary health check, or it may ask "is this the database's primary?" and fail on every backup by design. The
+// configuration does not say which. A bonus that has passed here and on a peer at the same time for long enough must be a health check. It
+// is then called "common", and from then on its failure counts as a problem.
 func (n *Node) learnCommonChecks(now time.Time) {
 	var onPeers []string
 	for _, name := range n.peers.nodes {
-		// The last report of a dead primary would make its check look common as soon as this node is promoted.
+		// Only recent reports count. If the primary dies and this node is promoted, the primary's last report still lists the check as
+		// passing, and the check would seem to pass on two nodes.
 		if p := n.peers.by[name]; p.heard(now, n.keeper.Fresh()) {
 			onPeers = append(onPeers, p.report.Passing...)
 		}
@@ -80,7 +85,7 @@ func (c *claim) lowered() bool {
 	return false
 }
 
-// checkFindings returns a finding for each tracker that lowers the priority.
+// checkFindings returns a finding for each tracker whose last result (in n.tracked) lowers the priority.
 func (s claimView) checkFindings() (all []readiness.Finding) {
 	for rule := range s.trackRules() {
 		if !s.n.tracked.Lowers(rule) {

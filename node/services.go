@@ -8,15 +8,16 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// A claim is a group of VIPs and services that move together. Its guarded services are those that solovip starts and stops: some only on
-// the holder (Held), and some on every node (Always). The rule that matters here is that the holder's services never run on two nodes at
-// once. They start only after the previous holder's have stopped, and are killed when the permission ends.
+// This file decides when the guarded services of a claim (a group of VIPs and services that move together) should run. A guarded service is
+// one that solovip starts and stops, and a guard is its block in the configuration.
 //
-// A guard is the configuration block of one service. Some guards come early, which means that they start before the VIP is added, while the
-// claim "prepares". A service with roles is a database that Always runs and Held promotes to primary.
+// The main rule is that the holder's services never run on two nodes at once. They start only after the previous holder's have stopped, and
+// they are killed when this node's permission to hold the claim ends.
 //
-// c.damping remembers this node's recent failures, and for how long it keeps away from the claim because of them. c.again(t) has the claim
-// evaluated again at t.
+// Each claim has two state machines. s.Held controls the services that run only on the holder, and s.Always those that run on every node. A
+// service with roles, such as a database, uses both: s.Always runs the server, and s.Held promotes that server to primary.
+//
+// "Early" guards start before the VIP is added. While they start, the claim is said to "prepare".
 
 // services connects a claim with the state machines in package service. It derives their goal from the claim's phase and permission, and
 // turns their steps into actions. serviceresults.go handles the results.
@@ -26,11 +27,11 @@ type services struct {
 
 	// formerWait is the wait for the previous holder's services, which ends at the time in its field from.
 	formerWait
-	grace    grace     // for the stop of the services that run only on the holder
-	restarts bool      // the services that run on every node are in the orderly stop of a restart
-	retimed  time.Time // when a reload last changed their stop times; zero if none has
+	grace    grace     // the time that the holder's services get for an orderly stop before they are killed
+	restarts bool      // the last step of Always was an orderly stop, which is the first half of a restart
+	retimed  time.Time // when a reload last changed the stop times of the holder's running services; zero if none has
 
-	told wording.Phrase // the last logged reason why they do not run although this node holds the claim
+	told wording.Phrase // the last logged reason why the services do not run although this node holds the claim
 
 	pause      pause
 	roles      roles
@@ -51,8 +52,9 @@ func (s *services) hasBackup(now time.Time) bool {
 func (s *services) reconcile(now time.Time) {
 	c := s.c
 	s.endPause(now)
-	// Earlier failures are forgotten once the services have run steadily on this holder. onTrial returns the services by which a holding is
-	// judged. StaysOut is the end of this node's longest wait after a failure, which must not be cut short.
+	// c.damping remembers this node's recent failures, and keeps the node away from the claim for a while after them. The failures are
+	// forgotten once the services have run steadily on this holder, but not before the longest of those waits (StaysOut) has ended. onTrial
+	// picks the services that count: those that run only on the holder if there are any, and otherwise those that run everywhere.
 	proven := s.onTrial().Steady(now) && c.is(Held)
 	if proven && c.damping.StaysOut(readiness.Serving).Before(now) {
 		c.damping.Proven(now)
@@ -64,6 +66,7 @@ func (s *services) reconcile(now time.Time) {
 	if _, why := c.at(now).servedElsewhere(); runHere && !why.IsZero() {
 		c.letGo(now, releaseReason{to: c.at(now).successor(), why: why}, "")
 	}
+	// A holder that is waiting to restart failed services may give the claim up instead. c.again(t) has the claim evaluated again at t.
 	if s.awaitsRestart(now) && s.shouldGiveUp(now, &s.Held, false) { // another node has become ready since the failure
 		s.giveUp(now, &s.Held)
 		c.again(now)
@@ -92,17 +95,18 @@ func (s *services) quiet(now time.Time) bool {
 		return m.State() == service.Running && (failures == 0 || m.Steady(now))
 	}
 	switch {
-	// These are: a service with a record of who last ran it, an operator's pause, a failure during such a pause (Missed), and the wait for
-	// the previous holder's services.
+	// The claim has to be watched if the cluster records who last ran its service (Stateful.Guard), if an operator has paused supervision,
+	// if a service has failed during such a pause (Missed), or if the previous holder's services may still be running (s.from).
 	case c.cfg.Stateful.Guard != "", !s.PausedUntil.IsZero(), s.Missed(), now.Before(s.from):
 		return false
 	case c.cfg.GuardedAlways && !well(&s.Always):
 		return false
 	case !c.is(Held):
-		beingProven := !c.cfg.Guarded && c.at(now).unproven() // they failed in this node's last holding, and have yet to run steadily
+		beingProven := !c.cfg.Guarded && c.at(now).unproven() // it failed when last held here, and has not worked here since
 		return !s.Held.MayRun() && !beingProven && !now.Before(c.damping.StaysOut(readiness.Serving))
 	}
-	// A failure on record has to be cleared once the services have run steadily, and no event would announce that.
+	// A holder with a failure on record is not quiet. reconcile has to clear that failure once the services have run steadily, and no event
+	// announces that moment.
 	return !c.damping.HasFailed() && (!c.cfg.Guarded || well(&s.Held))
 }
 
@@ -122,7 +126,7 @@ func (s *services) endWait(now time.Time, always bool) {
 	if m.State() != service.Starting || s.Paused(now) {
 		return
 	}
-	if !always && s.c.at(now).restartIsTrial() { // they have failed on every node, so the longer limit of endTrial applies
+	if !always && s.c.at(now).restartIsTrial() { // the other nodes have failed too, so endTrial's longer limit applies
 		return
 	}
 	failure, at := m.Overdue(now, s.rules(), s.hasBackup(now))
@@ -148,8 +152,9 @@ func (s *services) reconcileHeld(now time.Time) {
 		Permitted: c.is(Adding, Held, Leaving),
 		Backup:    s.hasBackup(now),
 	}
-	// With a stateful service, the start has to wait for the record of who last ran it (see succession.go). Without reading it, this
-	// node could serve old data. Without writing it, the next holder could.
+	// For a service with data, the cluster records which node ran it last (see succession.go). This node reads the record before a start,
+	// or it might serve outdated data. It also writes the record before clients can reach the service, or the next holder would not know
+	// that its own data is outdated.
 	switch {
 	case run && c.prepares():
 		to.Wait = !s.succession.readRecord(now) // clients cannot reach the service yet, so the write may come later
@@ -158,7 +163,7 @@ func (s *services) reconcileHeld(now time.Time) {
 	default:
 		to.Wait = true
 	}
-	// Once the permission has ended, the next holder waits only for as long as a kill takes.
+	// Once the permission has ended, the next holder waits only for as long as a kill takes, so there is no time for an orderly stop.
 	l, leaves := c.phase.(*leaving)
 	// A release is forced if the permission had already ended when it began. The permission may also end during an orderly release.
 	to.Kill = leaves && (l.forced || !c.permission.Permitted(now))
@@ -185,9 +190,9 @@ func (s *services) clearToRun(now time.Time) (run bool) {
 	started := s.Held.MayRun()
 	overlap := s.c.cfg.Overlap // the configuration says that running on two nodes for a moment does no harm
 	formerMayRun := false
-	// Services that have started keep running, even if the peers' answers that ended the wait have become stale since. With overlap they
-	// start without any wait, so their start does not show that the previous holder's have stopped. The polling then goes on until that is
-	// known.
+	// pollFormer asks whether the previous holder's services may still be running. Normally that matters only before the start: services
+	// that have started keep running, even if the peers' answers become stale later. With overlap the services start without waiting for
+	// the answer, so the polling goes on until the previous holder's are known to have stopped.
 	if !started || overlap {
 		formerMayRun = s.pollFormer(now)
 	}
@@ -212,7 +217,8 @@ func (s *services) clearToRun(now time.Time) (run bool) {
 func (s *services) reconcileAlways(now time.Time) {
 	c := s.c
 	run := !c.isFenced()
-	// A database's server is not started while the daemon is shutting down. Kill applies only when run is false.
+	// Wait keeps a database's server from being started while the daemon is shutting down. Kill takes effect only when run is false, so it
+	// makes a fenced node kill the services. Permitted lets a restart stop them in an orderly way.
 	to := service.Goal{Run: run, Wait: c.cfg.Stateful.Roles && c.n.stopping, Kill: true, Permitted: true}
 	step, again := s.StepAlways(now, s.rules(), to)
 	c.again(again)
@@ -221,7 +227,7 @@ func (s *services) reconcileAlways(now time.Time) {
 	}
 	s.order(step, true)
 	stopsInOrder := s.restarts && s.Always.State() == service.Stopping
-	if !run && stopsInOrder { // a fencing does not wait for a restart
+	if !run && stopsInOrder { // the node was fenced during the orderly stop of a restart, so the services are killed now
 		s.restarts = false
 		c.n.emit(HurryGuards{Claim: c.cfg.Name, Always: true})
 	}
@@ -235,7 +241,7 @@ func (s *services) order(step service.Step, always bool) {
 	case step.Do == service.Start && always:
 		c.n.emit(StartGuards{Claim: c.cfg.Name, Always: true, Token: c.token})
 	case step.Do == service.Start:
-		// Without Until a daemon that is frozen now would start them after its permission has ended.
+		// Until is when the permission ends. Without it, a daemon that freezes now and wakes up later would start the services too late.
 		c.n.emit(StartGuards{Claim: c.cfg.Name, Token: c.token, Until: c.verdict.Until, Before: step.Before})
 	}
 }

@@ -22,18 +22,19 @@ import (
 // A service normally runs only on the claim's holder. With `run_on always` (Always) it runs on every node. A service with roles, such as a
 // database, is both: its server runs on every node, and the holder promotes it to primary.
 
-// guards adds a claim's guards to its settings. set gets what the daemon needs to run each service, and c gets the summary by which package
-// node decides.
+// guards translates the guard blocks of one claim. It fills set with what the daemon needs to run each service, and c with a summary of all
+// the services, on which package node bases its decisions.
 func (s *Settings) guards(c *node.ClaimConfig, set *Claim) {
 	for _, g := range inOrder(s.Config.Guards, c.Name) {
 		one := service(g)
 		// The version is a digest of the settings that a reload cannot change while the service runs.
 		c.Guards, c.GuardVersions = append(c.Guards, g.Name), append(c.GuardVersions, version(g.Always, g.Stateful.StayOut, guard.Fixed([]guard.Config{one})))
-		// Restarts is -1 if there is no limit, which corresponds to a GuardTries of 0.
+		// GuardTries is how many failures in a row make the node give the claim up: the first failure, and one for each restart. A guard
+		// with unlimited restarts has Restarts -1 and is skipped. If all guards are like that, GuardTries stays 0, which means never.
 		if tries := g.Restarts + 1; tries > 0 && (c.GuardTries == 0 || tries < c.GuardTries) {
 			c.GuardTries = tries // all are restarted together, so the smallest number counts
 		}
-		// Given says which timeouts the block sets explicitly.
+		// Given says which timeouts the block sets explicitly, so GuardTimed becomes true if any guard has a start_timeout.
 		if c.GuardTimed = c.GuardTimed || g.Given.Start; g.Always || g.HasRoles() {
 			c.GuardedAlways = true
 			set.Always = append(set.Always, one)
@@ -43,10 +44,12 @@ func (s *Settings) guards(c *node.ClaimConfig, set *Claim) {
 		}
 		is := &c.Stateful
 		is.Early, is.Roles = is.Early || g.Stateful.BeforeAddress, is.Roles || g.HasRoles()
-		// With a resource agent that needs Pacemaker, nothing shows that a replica follows the primary. Alone makes each holder mark the
-		// other nodes' data as outdated.
+		// Pacemaker is set if the guard's OCF resource agent relies on a part of Pacemaker. solovip then cannot tell whether a replica
+		// follows the primary. With Alone, each new holder assumes that none does, and marks the other nodes' data as outdated.
 		is.Alone = is.Alone || g.Stateful.Pacemaker != ""
-		// The members record who last ran the services under the name of one guard: one with stay_out, or else the first with roles.
+		// For a service with data, the cluster records which node ran it last, so that a node with old data does not serve. With stay_out,
+		// such a node may not take the claim until it has been cleared, for example by its rejoin command. A claim has only one record,
+		// which is named after the guard with stay_out, or else after the first guard with roles.
 		if g.Stateful.StayOut || g.HasRoles() && is.Guard == "" {
 			is.Guard, is.StayOut, is.Rejoin = g.Name, g.Stateful.StayOut, len(g.Stateful.Rejoin.Args) > 0
 		}
@@ -54,6 +57,7 @@ func (s *Settings) guards(c *node.ClaimConfig, set *Claim) {
 		// the first of them.
 		c.Overlap = g.MayOverlap && (c.Overlap || !c.Guarded)
 		c.Guarded, c.Services = true, append(c.Services, identity(g, s.Config.Cluster)...)
+		// The parser always sets KillTimeout. A guard without one was built by a program, and keeps the timeouts that it was given.
 		if fromFile := g.KillTimeout > 0; fromFile && g.HasRoles() && !g.Given.Start {
 			one.StartTimeout = guard.NoLimit // package node cuts a slow promotion short, but only if another node could serve
 		}
@@ -81,8 +85,9 @@ func inOrder(all []config.Guard, claim string) []config.Guard {
 // stopTimes returns how long the services take to stop once this node's permission to hold the claim has ended, and the longest
 // kill_timeout. After a failover, the next holder waits for limit before it starts its own services.
 //
-// For a service with a Grace, StopTimeout is its kill_timeout (see service). Such services are killed all at once, so only the longest time
-// counts. The others are stopped one after the other, so their times add up.
+// A service with a Grace may stop slowly while the permission lasts, but is killed when the permission ends, and its StopTimeout is its
+// kill_timeout. Such services are killed all at once, so only the longest time counts. The others are stopped one after the other, so their
+// times add up.
 func stopTimes(all []guard.Config) (limit, kill time.Duration) {
 	for _, g := range all {
 		if g.Grace > 0 {

@@ -13,11 +13,13 @@ import (
 )
 
 // This file finds differences between the configurations of two nodes, which would otherwise show only at a failover, as a missing VIP or
-// service. Nodes do not exchange their files. Each reports a digest of its claims, the "layout", and a holder also reports the addresses
-// and services that it has. A claim is a resource group: VIPs and services that move together. The texts are in table.go. A guard is the
-// configuration block of a service that solovip starts and stops.
+// service. The messages for the operator are in table.go.
+//
+// Nodes do not exchange their files. Instead, each node reports its "layout", a digest of which addresses and services belong to which
+// claim (a group of VIPs and services that move together). A claim's holder also lists the addresses and services that it has.
 
-// ServicePrefix marks a guarded service in a report's list of addresses.
+// ServicePrefix marks a guarded service in a report's list of addresses. A guarded service is one that solovip starts and stops, and its
+// block in the configuration is called a guard.
 const ServicePrefix = "service:"
 
 // differentClaims returns the first difference that it finds between this node's claims and those of another node.
@@ -69,8 +71,8 @@ func (n *Node) differentLayout(p Peer) problems {
 		// A guard with a start command is listed by its name and also by a digest of that command, as in mysqld-30087d48.
 		hasCommandGuard = hasCommandGuard || slices.ContainsFunc(h.Services, isDigest)
 	}
-	// A start command may legitimately differ between nodes, so the different layouts alone prove nothing then. A real difference is
-	// still found by the backup, which compares its configuration with what the holder reports.
+	// A start command may legitimately differ between nodes, and its digest is part of the layout. With such a guard, different layouts
+	// therefore prove nothing. A missing address or service is still found by differentClaim on the backup, from the holder's list.
 	if !sameClaims || hasCommandGuard {
 		return nil
 	}
@@ -152,9 +154,9 @@ func listed(resources []string) string {
 // differentTimings returns a problem for the first reachable node whose configured failover wait differs from this node's.
 func (n *Node) differentTimings() problems {
 	for _, p := range n.nodes() {
-		// Wait is how long the others currently have to wait before they take over from the peer. With `timing auto` it follows the
+		// Wait is how long the other nodes currently have to wait before they take over from the peer. With `timing auto` it follows the
 		// witness's speed, and may differ between nodes that are configured alike. Such a peer also reports its configured value as
-		// StartWait. A peer in a mode without permissions reports neither.
+		// StartWait, so that value is compared instead. A peer that reports neither value is skipped.
 		theirs := cmp.Or(p.Report.StartWait, p.Report.Wait)
 		differs := theirs != 0 && theirs != n.Wait
 		if p.active() && differs {

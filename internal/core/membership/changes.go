@@ -7,24 +7,28 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// This file queues the changes to the list of members that an operator has asked for, by a command or by editing the file, and picks the
-// next one to propose. A change waits if it would leave the cluster without a working majority. "The file" is this member's configuration,
-// and a.disk.Members is the agreed list that it uses. A list is "in force" once no permission from its predecessor is left. Each list has a
-// number, its epoch.
+// This file queues the changes to the list of members that an operator has asked for, and picks the next one to propose. A change waits if
+// it would leave the cluster without a working majority.
+//
+// An operator asks for a change with a command, or by editing this member's configuration file (a.file). The list that the members have
+// agreed on is a.disk.Members. Each agreed list has a higher number, its epoch, than the one before.
 
 // wantedChange is a change that an operator wants.
 type wantedChange struct {
 	arbiter.Change
-	// until is when the command gives up that has asked for it; zero if it is an edit of the file, which does not expire.
+	// until is when the command that asked for the change times out. It is zero for an edit of the file, which does not expire.
 	until time.Time
 }
 
 func (c wantedChange) fromFile() bool { return c.until.IsZero() }
 
-// Delay is why a wanted change has to wait. The zero Delay is none.
+// Delay is the reason why a wanted change has to wait. The zero Delay means that nothing is waiting.
+//
+// A change also has to wait for the one before it. After the list has changed, a node may still hold VIPs with a permission that was
+// granted under the previous list. The current list is "in force" only once all such permissions have expired.
 type Delay struct {
 	Code    DelayCode
-	List    arbiter.Members // the list that is not in force; with NoMajority the one that is wanted
+	List    arbiter.Members // the current list, which is not in force yet; with NoMajority, the list that the change would produce
 	Change  arbiter.Change  // with NoMajority
 	Missing []MissingVoter  // with NoMajority
 }
@@ -37,13 +41,13 @@ const (
 	NoDelay          DelayCode = iota
 	NoMajority                 // too few members of the wanted list could vote
 	AwaitsExpiry               // permissions under the previous list may still last
-	AwaitsFormerNode           // no node of the previous list uses the present one
+	AwaitsFormerNode           // no node of the previous list is known to have switched to the current list
 )
 
 // Delay returns why the last PlanNext has led to no change.
 func (a *Agreement) Delay() Delay { return a.delay }
 
-// Postpone notes why the result of the last PlanNext is not proposed.
+// Postpone records why the caller does not propose the list that PlanNext has just returned.
 func (a *Agreement) Postpone(d Delay) { a.delay = d }
 
 // Want queues changes that an operator has asked for. They are dropped if they have not been made by until. A zero until sets no limit.
@@ -96,7 +100,8 @@ func (a *Agreement) PlanNext(now time.Time) (arbiter.Members, bool) {
 			i++
 			continue
 		}
-		// A command reports its own failure. An edit that is still in the file would fail unnoticed.
+		// The change is dropped, because it is either done or impossible. A command reports its own failure to the operator. An impossible
+		// edit that is still in the file would go unnoticed, so it is recorded as a rejection.
 		failedEdit := !goal.Done(list) && change.fromFile() && !a.file.Same(list)
 		if failedEdit {
 			a.rejection = Rejection{Code: Impossible, Change: change.Change, Err: err}
@@ -106,8 +111,8 @@ func (a *Agreement) PlanNext(now time.Time) (arbiter.Members, bool) {
 	return arbiter.Members{}, false
 }
 
-// dropVoidChanges drops all changes of a machine that is no member. It also drops those whose command has reported its failure: they
-// would happen when nobody expects it any more.
+// dropVoidChanges empties the queue if this machine is not a member. It also drops the changes whose command has timed out: the operator
+// has been told that they failed, and would not expect them to happen later.
 func (a *Agreement) dropVoidChanges(now time.Time) {
 	if !isMember(a.disk.Members, a.self) || a.Replaced() { // Replaced: the list has a different machine under this name
 		a.wanted = nil
@@ -129,7 +134,7 @@ func lastAbout(member string, changes []wantedChange) (last arbiter.Change) {
 // MissingVoter is a member that could not vote after a change.
 type MissingVoter struct {
 	Name  string
-	Relay string // it is reachable only through this member, which the change removes; empty if it cannot vote even now
+	Relay string // the member that relays its messages, and that the change removes; empty if it cannot vote even now
 }
 
 // LosesMajority reports whether too few members could vote after a change, and which ones could not. Then no node could hold
@@ -163,12 +168,13 @@ func (a *Agreement) canVote(now time.Time, m arbiter.Member) bool {
 	if m.Name == a.self {
 		return true
 	}
-	// Contacts go by name. They say nothing about a new machine that takes over the name.
+	// a.contacts is keyed by name. If m is a new machine that takes over a member's name, the entry describes the old machine, so m has to
+	// be in the current list itself.
 	listed := slices.Contains(a.disk.Members.List, m)
 	c := a.contacts[m.Name]
-	// After a start, a member abstains until the votes of its previous run have expired. This member does not know when that start was, so
-	// it counts from c.since, the time since which that member's reports have arrived without a gap. a.wait and c.wait are how long a vote
-	// lasts by the timing here and there.
+	// A member that has just started does not vote until any vote from its previous run has expired. How long a vote lasts depends on the
+	// timing settings, so the longer of this member's value (a.wait) and m's value (c.wait) is used. The time of m's start is not known
+	// here. The wait is therefore counted from c.since, since when m's reports have arrived without a gap.
 	warmedUp := now.Sub(c.since) >= max(a.wait, c.wait)
 	return listed && a.Reachable(now, m.Name) && c.diskWorks && warmedUp
 }

@@ -7,22 +7,21 @@ import (
 	"github.com/solovip/solovip/internal/core/quote"
 )
 
-// A guard's own timeouts are generous, because a slow start is better than none. This file has shorter deadlines, which apply only while
-// a healthy backup could take over. For example, nginx crashes, is restarted, and then fails its health check. With a backup waiting,
-// the holder gives up after about 5 s instead of keeping the clients waiting for the whole start timeout.
+// The timeouts in a service's configuration block (its guard) are generous, because a slow start is better than none. This file has shorter
+// deadlines, which apply only while a healthy backup could take over. For example, nginx crashes, is restarted, and then fails its health
+// check. With a backup waiting, the holder gives up after about 5 s instead of keeping the clients waiting for the whole start timeout.
 //
-// A guard is the configuration block of a service that solovip starts and stops. The "symptom" is the current sign of trouble: Doubt means
-// that the services are up but fail their health check, Promoting that a database is being made the primary, and Mute that the status
-// command hangs. rules.Roles marks such a database, which runs on every node and is promoted on the holder. rules.Tries is how many
-// failures in a row make the node give up its VIPs.
+// Each deadline counts from when the driver first reported the current sign of trouble (m.symptom). There are three such signs: the
+// services are up but fail their health check (Doubt), a database is still being promoted to primary (Promoting), or a status command hangs
+// (Mute).
 
 // The time limits.
 const (
-	// repairBudget is how long a service that was healthy may be up but unhealthy after it has been restarted. If only one restart is
-	// allowed, that one gets all of it. Otherwise each gets half, so that the two restarts of the default use it up together. The time
-	// until the service is up does not count, as it may be a database's recovery.
+	// repairBudget is how long a service that has failed may stay unhealthy after being restarted. If only one restart is allowed, that
+	// restart gets the whole budget. Otherwise each restart gets half, so that the default of two restarts adds up to the budget. The clock
+	// starts only once the service is up, because a database may need a long time to recover before that.
 	repairBudget = 5 * time.Second
-	// roleBudget is how long a service may be up without saying which role it has.
+	// roleBudget is how long a database may be up without saying whether it is the primary or a replica.
 	roleBudget = 90 * time.Second
 	// promotionBudget is how long a promotion may take if its guard has no start_timeout.
 	promotionBudget = 90 * time.Second
@@ -45,11 +44,12 @@ func (m *Machine) Overdue(now time.Time, rules Rules, backup bool) (failure *Obs
 	return nil, time.Time{}
 }
 
-// overdueStart is Overdue for services that are up, and fail their health check.
+// overdueStart is Overdue for services that are up but fail their health check. rules.Tries is how many failures in a row make the node
+// give up its VIPs, and rules.Roles marks a database that is promoted on the holder.
 func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation, at time.Time) {
 	configuredToWait := rules.Tries == 0 || rules.Timed // the operator has ruled out giving up, or has set a start_timeout
 	// recovering says that the services were healthy before they failed, so that this start is a restart.
-	coldStart := !m.recovering && !rules.Roles // a first start gets its limit from the caller, which then uses CutShort
+	coldStart := !m.recovering && !rules.Roles // the caller keeps the deadline of a first start, and enforces it with CutShort
 	if configuredToWait || coldStart {
 		return nil, time.Time{}
 	}
@@ -58,7 +58,7 @@ func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation
 	countsAs := 1
 	if rules.Roles {
 		budget = roleBudget
-		countsAs = rules.Tries // a restart would only begin its recovery anew
+		countsAs = rules.Tries // use up all tries, because a restart would only begin the database's recovery again
 	}
 	deadline := m.symptom.since.Add(budget)
 	if now.Before(deadline) {
@@ -68,14 +68,14 @@ func (m *Machine) overdueStart(now time.Time, rules Rules) (failure *Observation
 	return &Observation{Sign: overdue, Why: why, countsAs: countsAs}, time.Time{}
 }
 
-// ColdStart returns how long the start took that has just succeeded. cold is false if it was a restart after a failure, or only adopted
-// running services. Such a start says nothing about the normal start time.
+// ColdStart returns the duration of the start that has just succeeded. cold is false if that start was a restart after a failure, or only
+// took over services that were already running. Its duration then says nothing about the normal start time.
 func (m *Machine) ColdStart() (took time.Duration, cold bool) {
 	return m.startedAt.Sub(m.lastStep.coldSince), !m.lastStep.coldSince.IsZero()
 }
 
-// UnhealthySince returns since when a start or a restart has been up, but unhealthy; zero if none is. A unit that is still starting is
-// not up.
+// UnhealthySince returns the time since which services that are being started or restarted have been up but unhealthy. It returns the zero
+// time if they are not in that condition. A systemd unit that is still starting does not count as up.
 func (m *Machine) UnhealthySince() time.Time {
 	// coldSince is set for a first start, and recovering for a restart after a failure. With neither, the start has only adopted services
 	// that were running, or has added a guard to them.
@@ -99,8 +99,8 @@ func (m *Machine) CutShort(rules Rules, limit time.Duration) Observation {
 	return Observation{Sign: overdue, Why: why, countsAs: rules.Tries}
 }
 
-// overduePromotion is Overdue for a promotion. It ignores Rules.Timed, which says that some guard has a start_timeout. The driver reports
-// Promoting only for a promotion that it does not limit itself, so that timeout belongs to a different guard.
+// overduePromotion is Overdue for a promotion. Unlike overdueStart, it applies even if the operator has set a start_timeout (Rules.Timed).
+// The driver reports Promoting only if the database's own guard has no such timeout, so the timeout must be that of another service.
 func (m *Machine) overduePromotion(now time.Time, rules Rules) (failure *Observation, at time.Time) {
 	deadline := m.symptom.since.Add(promotionBudget)
 	if now.Before(deadline) {
@@ -108,7 +108,7 @@ func (m *Machine) overduePromotion(now time.Time, rules Rules) (failure *Observa
 	}
 	why := fmt.Sprintf("%s after %v; to allow more time, set start_timeout in the guard",
 		m.symptom.Why, quote.Duration(promotionBudget))
-	// It uses up all tries, because a restart would only begin it anew.
+	// The failure uses up all tries, because a restart would only begin the slow promotion again.
 	return &Observation{Sign: overdue, Why: why, countsAs: rules.Tries}, time.Time{}
 }
 
@@ -117,8 +117,8 @@ func (m *Machine) overduePromotion(now time.Time, rules Rules) (failure *Observa
 // running, because they are probably fine, and their stop could not be verified.
 func (m *Machine) abandon(now time.Time, rules Rules, to Goal) (step Step, at time.Time) {
 	statusHangs := m.state == Unknown && m.symptom.Sign == Mute
-	// They may still serve, so a stop without a failover would only make an outage. to.Run says that the services should run on this node,
-	// and to.Backup that a healthy node would take over.
+	// The services may still be serving clients, so stopping them without a failover would only cause an outage. to.Run says that they
+	// should run on this node, and to.Backup that a healthy node would take over. With Tries 0 the node never gives its VIPs up.
 	couldFailOver := to.Run && to.Backup && rules.Tries != 0
 	// Some services (rules.Early) have to run for as long as the VIP is there, so that no client reaches a host that is not ready. They
 	// must not be stopped here, because the VIP stays during this stop. That is rule S24 in docs/internals/safety.md.

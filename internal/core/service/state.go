@@ -6,24 +6,26 @@ import (
 	"github.com/solovip/solovip/status"
 )
 
-// This file has the inputs and outputs of a Machine. The driver of the services reports an Observation, the node sets a Goal, and the
-// machine answers with a Step. Some services have to start "before the address": they run before the VIP is added, and stop after it is
-// removed. A claim is a group of VIPs and services that move together, and a guard is the configuration block of one service. A database is
-// "promoted" to primary instead of started, and "demoted" instead of stopped.
+// This file has the inputs and outputs of a Machine. The driver, which is the code that actually runs the services (through systemd, for
+// example), reports an Observation. The node sets a Goal, and the machine answers with a Step.
+//
+// "Early" services start before the VIP is added, and stop after it is removed.
+//
+// A database runs on every node. For the machine that controls its role, a start is a promotion to primary, and a stop is a demotion.
 
 // State is the stage of a set of guarded services between stopped and running.
 type State uint8
 
-// The states. In all but the first the services may run.
+// The states. In every state except Stopped, some of the services might be running.
 const (
 	Stopped   State = iota // the stop has been verified
 	Starting               // a start or a promotion is under way
 	Running                // the services are running and healthy
 	Stopping               // a stop or a demotion is under way
-	Failed                 // one did not start or has ended: all are stopped, and then started again
-	Unstopped              // their stop could not be verified
-	Prepared               // only those that come before the address run
-	Unknown                // they ran, and now their driver cannot tell
+	Failed                 // a service did not start or has ended, so all will be stopped and then started again
+	Unstopped              // a stop could not be verified
+	Prepared               // only the early services are running
+	Unknown                // the services were running, but the driver can no longer tell whether they are
 )
 
 // String returns the state as the status shows it.
@@ -44,12 +46,13 @@ func (s State) String() string {
 	return fmt.Sprintf("State(%d)", uint8(s))
 }
 
-// Goal says what the node wants of a set of services at this instant. The machine compares it with its state to choose a Step.
+// Goal says what the node wants of a set of services at this instant. The machine compares the goal with its state to choose a Step. The
+// services belong to a claim, which is a group of VIPs and services that move together.
 type Goal struct {
 	Run    bool // the services may run on this node
-	Wait   bool // with Run: running services stay, but none is started yet
-	Before bool // with Run: only those are started that come before the address
-	// KeepEarly says that a restart leaves those alone that come before the address.
+	Wait   bool // with Run: running services keep running, but none is started yet
+	Before bool // with Run: only the early services are started
+	// KeepEarly says that a restart leaves the early services running.
 	KeepEarly bool
 	Kill      bool // without Run: the services are killed instead of stopped
 	Permitted bool // the node may still hold the claim, so an orderly stop may take its time
@@ -66,8 +69,8 @@ const (
 	Stop
 )
 
-// Step is an order for the driver. Before starts only the services that come before the address, and After stops only the others. Kill ends
-// them without an orderly stop, and Permitted lets an orderly stop take its time.
+// Step is an order for the driver. A start with Before starts only the early services, and a stop with After stops all but the early ones.
+// Kill ends the services without an orderly stop, and Permitted lets an orderly stop take its time.
 type Step struct {
 	Do                             Verb
 	Before, After, Kill, Permitted bool
@@ -78,26 +81,26 @@ type Sign uint8
 
 // The signs.
 const (
-	Up        Sign = iota // a start has succeeded, or all run again
+	Up        Sign = iota // a start has succeeded, or all services are running again
 	Broken                // a start has failed, or a service has ended or is not healthy
 	Down                  // a stop is verified
 	NotDown               // a stop could not be verified
-	Stray                 // they run, and this node has not started them
-	Doubt                 // a health check has failed, which does not count yet. During a start: they are up, but not ready
-	Blind                 // the driver cannot tell whether they run
-	Mute                  // the same, because the service's status command hangs, which stopping the service may cure
-	Promoting             // a promotion has begun that the driver does not limit
+	Stray                 // the services are running, although solovip has not started them
+	Doubt                 // a health check has failed, but not often enough for Broken; in a start, the services are not ready yet
+	Blind                 // the driver cannot tell whether the services are running
+	Mute                  // like Blind, but because a status command hangs, which stopping the service may cure
+	Promoting             // a promotion has begun, and the driver has no timeout for it
 	Clear                 // the end of Doubt, Blind, Mute and Promoting
-	overdue               // they have been up but not ready for too long
+	overdue               // the services have missed a deadline for becoming ready (see deadline.go)
 )
 
 // Observation is what a driver has seen.
 type Observation struct {
 	Sign   Sign
-	Why    string // with a sign of trouble
-	Unseen string // with Up: the guards that cannot see their services
+	Why    string // what is wrong, if Sign reports trouble
+	Unseen string // with Up: the names of the started services whose crash the driver would not notice
 
-	countsAs int // with a failure: the failures in a row are at least so many afterwards
+	countsAs int // a failure raises the count of failures in a row to at least this, which can use up the remaining restarts
 }
 
 // Outcome is what an observation has changed.
@@ -108,17 +111,17 @@ const (
 	Unchanged  Outcome = iota
 	Started            // all services have started
 	Ended              // a service has exited by itself, or has become unhealthy
-	NotStarted         // their start has failed
-	NotStopped         // they cannot be shown to be stopped
-	Lost               // their state has become unknown
-	Abandoned          // they are stopped, because their state was unknown for too long. Another node should run them
-	FirstStray         // somebody else has started them, for the first time
+	NotStarted         // a start has failed
+	NotStopped         // a stop could not be verified
+	Lost               // the driver can no longer tell whether the services are running
+	Abandoned          // the services were stopped because a status command hung for too long; another node should run them
+	FirstStray         // for the first time, something other than solovip has started the services
 )
 
 // Rules are the settings of a claim's services.
 type Rules struct {
 	Tries int  // how many failures in a row make this node give the claim up; 0 if it never does
-	Roles bool // those that run on every node are promoted on the holder
-	Early bool // some come before the address
+	Roles bool // a service, such as a database, runs on every node and is promoted on the holder
+	Early bool // some services start before the VIP is added
 	Timed bool // the configuration sets a start_timeout
 }
