@@ -70,14 +70,15 @@ func (f forecast) after(node string, holds bool, lost ...string) outcome {
 	o := outcome{Chance: f.chance(node, holds, lost)}
 	if p := n.peers.by[node]; p != nil {
 		o.Lag = time.Duration(p.report.Rehearsal.LagMS) * time.Millisecond
-		// This node may be cut off while its peer is not. The peer has simulated the loss of the holder itself, so its own result is
-		// used. FailoverMS is the time that the peer would need, or 0 if it could not take over. ByNothing means that, as far as this node
-		// can see, no source would give the peer permission.
+		// If this node cannot reach the witness, for example, it sees no source that would give the peer permission (ByNothing), although
+		// the peer may have one. The peer simulates the loss of the holder too, and reports how long it would need (FailoverMS), or 0 if it
+		// could not take over. If the peer says that it could, the forecast believes the peer.
 		itCould := p.report.FailoverMS > 0 && !holds && slices.Equal(lost, []string{f.holder.name})
 		seemsCutOff := o.By == arbiter.ByNothing && n.cfg.Mode.Permits()
 		if itCould && seemsCutOff {
 			o.serves = time.Duration(p.report.FailoverMS) * time.Millisecond
 			o.After = grant.TakeOver(n.cfg.Mode, n.cfg.Timing, f.advertInterval(), f.patience())
+			// The peer's time includes the wait before the services start, while o.After covers only the VIP.
 			o.After.Latest = max(o.After.Latest, o.serves-f.guardsWait())
 			return o
 		}
@@ -160,7 +161,8 @@ func (f forecast) evidenceAfter(node string, by arbiter.By, lost []string) arbit
 	in.Unclaimed = arbiter.Yes
 	in.Off = arbiter.Unknown
 
-	// Only unreachable nodes can still stand in the way.
+	// Reachable nodes are assumed not to compete for the claim, and are left out. The arbiter is told only of the lost nodes and of those
+	// without a current report (Holds is Unknown). Both count as unreachable, so the arbiter has to allow that they may still hold it.
 	in.Peers = nil
 	self := arbiter.Peer{Name: n.cfg.Name, Alive: arbiter.Yes, Holds: arbiter.No}
 	for _, p := range append(slices.Clip(f.present.Peers), self) {

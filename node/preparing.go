@@ -14,8 +14,10 @@ import (
 // file is the phase in which those guards start.
 //
 // A guard is the configuration block of a service that solovip starts and stops. The token is a number that grows with each new holder, and
-// is stored before anything else happens. c.verdict is the current decision on whether this node may hold the claim, and keeper.Needed is
-// true in the modes in which that takes a permission.
+// is stored before anything else happens.
+//
+// c.verdict is the current decision on whether this node may hold the claim. keeper.Needed is true in the modes in which a holder needs
+// permission, such as a lease or votes.
 
 // preparing is the first part of the phase Adding. The node renews its permission and reports that it holds the claim, but has no VIP
 // yet and sends no adverts, so no client reaches this host.
@@ -25,12 +27,15 @@ func (*preparing) is() Phase { return Adding }
 
 // prepare begins to put the claim in place, now that its token is stored.
 func (c *claim) prepare(now time.Time) {
-	c.damping.Chosen() // this node is taking the claim, so it no longer keeps away after earlier failures
+	// After a failure, a node leaves the claim to the others for a while. That wait has to end now, or this node would release the claim
+	// again as soon as another one became ready.
+	c.damping.Chosen()
 	if !c.comesEarly() {
 		c.add(now)
 		return
 	}
-	c.leaveWindow(now) // a service may take long to start, and must not block the moves of other claims
+	// The window limits how many claims move at once. A service may take long to start, so this claim frees its slot for the others.
+	c.leaveWindow(now)
 	c.enter(now, &preparing{})
 	c.phase.settle(now, c)
 }

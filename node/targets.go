@@ -15,8 +15,10 @@ import (
 //
 // Missing adverts do not show whose port is dead: it may be the backup's own. So each node regularly probes third parties on the link,
 // such as the router, and reports which of these targets answer. If the router answers n2 but not n1, then n1 has a finding, and hands
-// its claims over. The exception is a link on which the two nodes reach each other. That port works, and the router may only be limiting
-// ARP. A finding is a problem by which the nodes are ranked.
+// its claims over. A finding is a problem by which the nodes are ranked.
+//
+// There is no finding if n1 and n2 reach each other on that link. n1's port then works, and the router may only be limiting its ARP
+// replies.
 
 // Targets is an event with the state of all third parties that this host probes. It replaces the previous Targets.
 type Targets []Target
@@ -30,8 +32,11 @@ type Neighbours map[string][]string
 func (Neighbours) event() {}
 
 // Target is a host outside the cluster, such as a router, that is probed to test a link.
+//
+// Many links have the same link-local address, such as fe80::1, and interface names differ between nodes. So the zone of a link-local
+// Address is derived from the link's lowest VIP, which lets the nodes compare their results.
 type Target struct {
-	Address   netip.Addr // a link-local one has a zone that all nodes give its link, because other links have the same address
+	Address   netip.Addr
 	Interface string
 	Claims    map[string]bool // the claims that have addresses on this link
 	State     TargetState

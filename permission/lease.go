@@ -17,15 +17,16 @@ import (
 // move together. The witness grants a claim to one node at a time, as a lease that has to be renewed. Each new holding gets a higher
 // number, its fencing token. While the witness is unreachable ("silent"), a node needs the votes of all other nodes instead.
 //
-// grant.Source and grant.Permit document the methods. Timing.Renew is the time between two renewals. Leases from two different etcd
-// clusters do not exclude each other, so a node accepts only one, the "trusted" cluster (see trust.go). elsewhere names a node that may
-// still hold at a different one. c.floor is the token that the next holding has to exceed.
+// Two different etcd clusters could each grant the same claim, so a node accepts leases from only one, the "trusted" cluster (see
+// trust.go). The method elsewhere returns a node that may still hold a lease from a different cluster.
+//
+// grant.Source and grant.Permit document the methods. Timing.Renew is the time between two renewals.
 
 // leases is the witness as a source of permission, for all claims together.
 type leases struct {
 	*witness.Lease
 	k     *Keeper
-	noted trust.Witness
+	noted trust.Witness // what has been logged about the witness, so that each change is logged once
 }
 
 // theWitness is the witness's name as a source of permission.
@@ -47,7 +48,7 @@ func (l *leases) Send(now time.Time) {
 	if due {
 		l.k.emit(AskWitness{op})
 	}
-	l.tell(now)
+	l.tell(now) // logs when the witness falls silent or comes back
 }
 
 // silent reports whether the last answer of the witness is too old to rely on.
@@ -185,7 +186,7 @@ func (l *lease) Obtain(now time.Time, w grant.Wish) (enough bool) {
 				return true // a better-ranked node gets the chance to take the claim first
 			}
 		}
-		l.source.Take(c.name, c.floor())
+		l.source.Take(c.name, c.floor()) // the new token has to be higher than floor
 		if free {
 			return true // the next write to the witness takes the claim
 		}
@@ -193,7 +194,8 @@ func (l *lease) Obtain(now time.Time, w grant.Wish) (enough bool) {
 	// The lease is not available now, so votes are the fallback, except in two cases. First, a node that has just been removed from the
 	// cluster is not asked for its vote, but may still hold by a lease.
 	removedMayHold := !k.agreement.PreviousExpired(now)
-	// Second, a holder that is still stopping its services would refuse its vote, and needs the others' votes itself until it has finished.
+	// Second, the old holder may still be stopping its services (Stopping), and not have released the claim to this node yet (Offered). It
+	// would refuse its vote. Asking could also tie up votes that the old holder needs to keep the claim until its services have stopped.
 	holderStopping := w.Stopping && !w.Offered
 	return removedMayHold || holderStopping
 }
@@ -208,8 +210,9 @@ func (l *lease) Take(now time.Time, _ grant.Wish, _ arbiter.Token) (arbiter.Toke
 	if !g.Until.After(now) {
 		return 0, false
 	}
-	// Reserved is the highest token with which a node may be holding unseen, for example because it has asked for votes with it. An equal
-	// token counts as used too: the witness has granted this one only now, so whoever was heard with it before is another node.
+	// The witness does not see a take by votes. If n2 has asked for votes with token 7, it may have held the claim with that token, and the
+	// witness may still grant 7 to this node. Reserved is the highest token that may have been used in such a way, so the new token has to
+	// be higher.
 	tokenUsed := c.Outdated(now, g.Token) || g.Token <= c.tokens.Reserved()
 	if tokenUsed {
 		c.GiveBack(now, c.k.set.Name)
@@ -266,8 +269,9 @@ func (l *lease) Unfinished(now time.Time) grant.Unfinished {
 	releasing := l.source.Releasing(l.c.name)
 	leased := ok && until.After(now)
 	unconfirmed := releasing || l.Doubtful()
-	// Holding means that the witness has no valid lease for this node although it answers. Release keeps the claim in its last phase until
-	// the witness confirms, and Stop keeps a daemon that is shutting down from exiting, until k.stopBy at the latest.
+	// Holding says that the witness answers but has no valid lease for this node, as after a take by votes. Release tells the caller to
+	// wait until the witness confirms the release. Stop delays the exit of a daemon that is shutting down, until k.stopBy at the latest,
+	// because the successor would otherwise have to wait for the lease to expire.
 	return grant.Unfinished{
 		Holding: answers && !leased,
 		Release: answers && releasing && now.Before(until),

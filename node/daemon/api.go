@@ -37,7 +37,7 @@ type Options struct {
 	TakeOver <-chan struct{}
 	// Pause is how long to wait after cleaning up, before the node takes part in elections. The guardian sets it after repeated crashes.
 	Pause time.Duration
-	// Keepalived is set if the program runs under that name.
+	// Keepalived says how to read the configuration if the program was started under the name keepalived, and is nil otherwise.
 	Keepalived *config.Keepalived
 }
 
@@ -68,7 +68,8 @@ var ErrLeft = errors.New("the VIPs were left in place for the next solovip proce
 // Partly is the message that is logged when the daemon starts with a configuration that has errors.
 const Partly = loader.Partly
 
-// LedgerDir returns the directory in which a daemon with this state directory keeps its fencings.
+// LedgerDir returns the directory in which a daemon with this state directory keeps its records of fencings. A fencing is a forced release
+// of VIPs and services, or the switching off of another node by a fence agent.
 func LedgerDir(stateDir string) string { return records.LedgerDir(stateDir) }
 
 // Check returns the reasons why a node could not start with a configuration that has no errors, or could never hold

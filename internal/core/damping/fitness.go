@@ -18,7 +18,8 @@ const (
 	penaltyAtMost  = 10 * time.Minute
 )
 
-// fitness is the recent history of this node's own health.
+// fitness is the recent history of this node's own health. A failed health check is kept apart from other problems, because it has already
+// failed several times in a row. The other problems get a grace period before the holder hands over (see [Record.Relieve]).
 type fitness struct {
 	healthFails bool      // a health check is down
 	unfitSince  time.Time // since when the node has had another problem that makes a holder hand over; zero if it has none
@@ -59,6 +60,7 @@ func (f *fitness) setUnhealthy(now time.Time, unhealthy bool) {
 	switch {
 	case f.unhealthy && !unhealthy:
 		f.recovered = now
+	// A node that has stayed healthy for its penalty plus forgetAfter is stable, so its next problem counts as a first one again.
 	case !f.unhealthy && now.After(f.provenAt(forgetAfter)):
 		f.forget()
 	}
@@ -70,7 +72,7 @@ func (f *fitness) forget() {
 	f.penalty = 0
 }
 
-// provenAt returns when the node will have been healthy for the length of its penalty plus further.
+// provenAt returns when the node will have been healthy for the length of its penalty plus the duration further, counted from its recovery.
 func (f *fitness) provenAt(further time.Duration) time.Time {
 	return f.recovered.Add(f.penalty + further)
 }

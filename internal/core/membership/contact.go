@@ -10,6 +10,8 @@ import (
 // so a member has to notice when another one uses a newer or a conflicting list. Each agreed list has a number, its epoch, and a digest of
 // its contents. A member of a new cluster is "founding" until all others have confirmed the list in its configuration file, and holds
 // nothing until then.
+//
+// a.disk is the stored state, by which this member acts. Changes are made in a.draft, and take effect once they are stored.
 
 const (
 	// FreshFor is how long a member's report counts as current. Several reports are sent in that time.
@@ -136,8 +138,9 @@ func (a *Agreement) conflictsWith(p PeerList) bool {
 	if p.Epoch != a.disk.Members.Epoch || p.Digest == a.digest {
 		return false
 	}
-	// The member may have started with an edit that the file has here, too, and that is yet to be agreed on. That is harmless if it
-	// is about one member: then any two majorities of the two lists overlap.
+	// Suppose that an operator adds n4 to every configuration file, and starts n4 before the others have agreed on the new list. n4 may
+	// then report the current epoch with the edited list, which this member has too (a.file). That is no conflict if only one member
+	// differs, because every majority of the old list then overlaps every majority of the new one.
 	oneEditAhead := a.mode == arbiter.ModeQuorum && p.Digest == a.file.Digest() && len(a.disk.Members.Changes(a.file)) == 1
 	return !oneEditAhead
 }
