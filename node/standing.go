@@ -33,8 +33,9 @@ func Standing(n *Node, now time.Time) []standing.Claim {
 			Failover:     s.comparedPeers().Failover(),
 			Troubles:     slices.Concat(s.checkTroubles(), s.serviceTroubles()),
 		}
-		// An outage of the claim would explain these troubles. It would not explain those of trackers, so they are added without a
-		// claim.
+		// If a claim was already down before the reload, its failing checks and services are not blamed on the reload. Setting Claim lets
+		// the comparison skip them. A failing tracker is not a result of such an outage, so its trouble is added without a Claim, and is
+		// not excused in this way.
 		for i := range is.Troubles {
 			is.Troubles[i].Claim = is.Name
 		}

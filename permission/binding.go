@@ -36,16 +36,17 @@ func (k *Keeper) inheritVotes(now time.Time) time.Time {
 	if k.Voting() || k.set.Witness {
 		return now.Add(max(k.storedAnyRun, k.set.Timing.Wait)) // a second vote could complete a second majority
 	}
-	// In mode lease, votes are only the fallback for an unreachable witness. The member may vote at once, because a candidate needs the
-	// votes of all other nodes, and the node that got the old vote would refuse. But the member must not take a claim itself before the old
-	// vote has expired.
+	// In mode lease, votes are only the fallback for an unreachable witness, and a candidate needs the votes of all other nodes. So the
+	// member may vote again at once: if n1 still holds by the old vote, n1 itself refuses to vote for n2. But the member must not take a
+	// claim itself before the old vote has expired.
 	k.inherited = k.storedAnyRun
 	k.keepQuiet()
 	return time.Time{}
 }
 
-// keepQuiet keeps this node from taking anything while a vote of its previous run may last. Normally the wait before a take covers that,
-// but a reload may shorten that wait right after the start.
+// keepQuiet keeps this node from taking a claim while a vote of its previous run may still be valid. A node waits for Timing.Wait before a
+// take anyway, so an extra wait is needed only if the old vote is longer than that. A reload may shorten Timing.Wait right after the start,
+// so keepQuiet is called again whenever the timing changes.
 func (k *Keeper) keepQuiet() {
 	// k.lease is set only on a node in mode lease. The node takes no claim before k.quietUntil.
 	if k.lease != nil && k.inherited > k.set.Timing.Wait {
@@ -107,7 +108,7 @@ func (k *Keeper) bindToStore() time.Duration {
 		bind = max(bind, p.Longest(), p.lostFor)
 	default:
 		// The length of the lost votes is still unknown. Until it is known the member neither votes nor takes a claim, so it stores a token
-		// only if an operator forces it to hold. It has then stored no vote in this run, the result is 0, and the mark stays for the next run.
+		// only if an operator forces it to hold. It has then stored no vote in this run, the result is 0, and the next run finds the mark.
 		return k.storedThisRun
 	}
 	return bind
@@ -140,18 +141,19 @@ func (k *Keeper) storeAhead(now time.Time) {
 	var due []*Claim // mostly none, so they are sorted afterwards
 	for _, c := range k.claims {
 		// Known is the claim's highest token, or 0 if nobody has held it yet. Unwritten says that this run has not stored that token.
-		carriesBind := longer && c.Known() > 0 // the bind is written with a token
+		// The bind can only be written together with a token. So a longer bind needs a write even if the token is already on disk.
+		carriesBind := longer && c.Known() > 0
 		if !c.tokens.Unwritten() && !carriesBind {
 			continue
 		}
-		own := c.busy || c.leased(now) // its take stores the token
+		own := c.busy || c.leased(now) // this node takes or holds the claim, and the take stores the token
 		if !own {
 			due = append(due, c)
 		}
 	}
 	slices.SortFunc(due, func(a, b *Claim) int { return cmp.Compare(a.name, b.name) })
 	for i, c := range due {
-		if i == 0 || c.tokens.Unwritten() { // the disk has one bind for all claims
+		if i == 0 || c.tokens.Unwritten() { // the disk has one bind for all claims, so the first write is enough to store it
 			c.Store(c.tokens.Known())
 		}
 	}

@@ -76,8 +76,9 @@ type failures struct {
 // Fail records a failure of this node, and starts the waits that follow from its cause. Repeated failures lengthen the waits.
 func (r *Record) Fail(now time.Time, failure Failure) {
 	f := &r.failures
-	// If the configuration allows no restarts, the services were still recorded as running until this failure. Record their stop first.
-	// Otherwise the next WatchServices would take that run for the end of the outage, and forget that this node has failed in it.
+	// If the configuration allows no restarts, the first crash leads straight here, while the services are still recorded as running. So
+	// their stop is recorded first. Otherwise the next call of WatchServices could conclude that they had run long enough to end the
+	// outage, and would erase the failure that is recorded below.
 	if failure.Cause == Service {
 		r.WatchServices(now, r.outage.holder, false)
 	}
@@ -110,7 +111,7 @@ func (r *Record) Fail(now time.Time, failure Failure) {
 		f.delayTurn(now, bothKeepFailing || r.FailedInOutage(failure.Next))
 		r.outage.giveUp(failure.Next.Name) // this node has had its try in this outage, and the next node is offered one
 		f.stayOut = now.Add(afterService)
-		r.trial.fail(now, failure.Why) // marks the services as broken here, which allows at most one more failback
+		r.trial.fail(now, failure.Why) // until the services work here again, this node gets at most one automatic failback
 		r.GaveWay()                    // if this keeps happening, the node has to stay healthy for longer before a failback
 	}
 }

@@ -32,8 +32,8 @@ func (r *Record) WatchHolder(now time.Time, self, holder readiness.Node) {
 	// Only a drop in priority counts. A holder whose priority has always been lowered may serve well: it may merely fail a check with a
 	// positive weight that is meant to pass on one node only, such as "is this the primary?".
 	fell := holder.Lowered() && holder.Priority < d.best
-	// A holder that lacks an address or route hands over only to a node that is fully ready. If this node's only flaw is an earlier
-	// failure of its services, it has to ask.
+	// A holder that lacks an address or route hands over by itself only to a fully ready node. This node is not fully ready if its services
+	// failed when it last held the claim (ServiceFailed). If it is otherwise healthy, it is still the better choice, so it has to ask.
 	lacksPart := holder.Has(readiness.MissingPart) && self.Has(readiness.ServiceFailed) && !r.fitness.unhealthy
 	needsRescue := fell || lacksPart || failsAlone(holder, self)
 	switch {
@@ -54,8 +54,8 @@ func (r *Record) rescueAt(b Bid) time.Time {
 	if r.holderFailure.since.IsZero() || leavesItToOthers {
 		return time.Time{}
 	}
-	// VRRP's own timer expired long ago, so its wait is counted again from the holder's failure. Otherwise a single failed run of a
-	// script would move the claim.
+	// b.Delay is how long VRRP waits before it preempts, including preempt_delay. This node may have outranked the holder for much longer
+	// than that, so the delay is counted again from the holder's failure. Otherwise a single failed run of a script would move the claim.
 	due := r.holderFailure.since.Add(b.Delay)
 	// A node that has itself failed with this claim normally waits until nextRescue. It skips that wait if the services have run properly
 	// on a holder since (owedTry), and a service check now fails on the holder: that is a new outage, and this node may have been repaired.

@@ -51,8 +51,9 @@ func (n *Node) unreachable() (names []string) {
 // into this node's reports, because the other nodes would not notice them. Without onlyHere, it covers the rest, which each node judges for
 // itself.
 func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
-	// Mode.Permits is true in the modes lease and quorum, which have an agreed list. otherModes reports the members that are configured for
-	// a different mode than the agreed one. In that case the cause of a vacancy is known, and vacancy names it.
+	// An excluded node is ignored by the others, so it cannot tell who holds what. That applies only to the modes with an agreed list,
+	// lease and quorum (Mode.Permits). The exception is a member that is configured for a mode other than the agreed one (otherModes): the
+	// cause is then known, and the code below reports it.
 	outsideCluster := n.isExcluded() && n.Mode.Permits() && n.otherModes() == nil
 	if outsideCluster && onlyHere {
 		return nil // the others do not tell this node what they have
@@ -69,7 +70,7 @@ func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
 	for _, h := range vacant {
 		name := shellword.Quote(h.Name)
 		if len(vacant) > 1 {
-			name = "GROUP" // identical texts are merged into one line
+			name = "GROUP" // a placeholder makes the texts identical, so that they are merged into one line
 		}
 		all = append(all, n.vacancy(h, name, found))
 	}
@@ -89,8 +90,9 @@ func (n *Node) vacancies(onlyHere bool, found problems) (all problems) {
 	return all
 }
 
-// vacanciesSeenFromOutside returns the claims for which a node that the members exclude has heard no advert. Somebody may hold them.
-// But if all nodes are excluded, as after they all got new addresses, nobody does, and DEGRADED would hide that outage.
+// vacanciesSeenFromOutside reports, on an excluded node, the claims for which this node has heard no VRRP advert. Another node may hold
+// them. But all nodes may be excluded at once, for example after they all got new addresses, and then nobody does. So the problem has the
+// level DOWN: the milder DEGRADED would hide that outage.
 func (n *Node) vacanciesSeenFromOutside() (all problems) {
 	for _, h := range n.Holdings {
 		if h.Vacancy != nil && n.Uptime >= startupGrace {
@@ -190,8 +192,9 @@ func (n *Node) withSpares(all problems) problems {
 		nodes = append(nodes, p.Name)
 	}
 	for _, h := range n.Holdings {
-		// NoSpare is the reason why no node would take over, and is zero if one would.
-		lacksBackup := h.NoSpare.Code != "" && h.NoSpare.Code != arbiter.ReasonFollower // a follower only awaits another program's choice
+		// NoSpare is the reason why no node would take over, and is zero if one would. ReasonFollower is not a defect: another program
+		// elects the leader, and the backup merely has not been elected.
+		lacksBackup := h.NoSpare.Code != "" && h.NoSpare.Code != arbiter.ReasonFollower
 		if !lacksBackup {
 			continue
 		}

@@ -12,6 +12,7 @@ import (
 //
 // The Sign of an Observation is one of these:
 //   - Up or Broken, for a start or a running service.
+//   - overdue, for a start that has missed a deadline in deadline.go. It counts as a failure, like Broken.
 //   - Down or NotDown, for a stop that was verified or could not be.
 //   - Stray, for services that somebody else has started.
 //   - A symptom, which does not count as a failure yet: a failed health check (Doubt), a driver that cannot tell whether the services run
@@ -64,7 +65,7 @@ func (m *Machine) observeFailure(now time.Time, o Observation) Outcome {
 	m.lastStep.keepsRunning = false
 	var outcome Outcome
 	switch m.state {
-	case Stopped, Stopping, Unstopped, Failed: // their end is intended, or was counted already
+	case Stopped, Stopping, Unstopped, Failed: // a stop was ordered, or the failure has been counted already
 		return Unchanged
 	case Starting:
 		outcome = NotStarted
@@ -83,7 +84,8 @@ func (m *Machine) observeFailure(now time.Time, o Observation) Outcome {
 	// release.
 	m.state = Failed
 	m.why = o.Why
-	// A first crash is restarted at once. An overdue start has had its wait already.
+	// Two cases skip the pause before the restart: the first crash, and an overdue start, for which the clients have already waited until
+	// its deadline.
 	firstCrash := outcome == Ended && m.failures == 1
 	if firstCrash || o.Sign == overdue {
 		m.retryAt = now
@@ -100,7 +102,7 @@ func (m *Machine) observeStop(now time.Time, o Observation) Outcome {
 		m.state = Unstopped
 		m.backOff(now)
 		return NotStopped
-	case m.lastStep.partial: // those that come before the address still run, and need a stop before a release
+	case m.lastStep.partial: // the services that start before the VIP still run, and need a stop before a release
 		m.state = Prepared
 	default:
 		m.state = Stopped

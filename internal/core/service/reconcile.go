@@ -36,7 +36,8 @@ func (m *Machine) reconcile(now time.Time, to Goal) (step Step, again time.Time)
 	return m.startWhenDue(now, to)
 }
 
-// resetBackOff keeps the next holding from inheriting a long pause.
+// resetBackOff cuts the retry pause down to the shortest one (promptRetry). Otherwise a node that gives the claim up and soon gets it back
+// would delay its start because of the earlier failures.
 func (m *Machine) resetBackOff(now time.Time) {
 	m.recovering = false
 	m.failedSteps = 0
@@ -64,7 +65,7 @@ func (m *Machine) startWhenDue(now time.Time, to Goal) (step Step, again time.Ti
 		return Step{}, m.retryAt
 	}
 	step = m.start(to)
-	if !m.recovering { // only a start that does not follow a failure shows the normal start time
+	if !m.recovering { // coldSince measures the normal start time, which a restart after a failure would distort
 		m.lastStep.coldSince = now
 	}
 	return step, time.Time{}
@@ -97,8 +98,11 @@ func (m *Machine) stopWhenDue(now time.Time, to Goal, mode stopMode) (step Step,
 func (m *Machine) stop(to Goal, mode stopMode) Step {
 	// Only a restart spares the guards that come before the address. After a release they would run beside the next holder's.
 	sparesEarly := to.Run && to.KeepEarly
-	stillAbandons := m.lastStep.abandons && m.state == Unstopped // a repeated kill keeps the purpose of the first stop
-	// to.Permitted says that the node may still hold the claim, so that the next holder keeps waiting during a slow stop.
+	// abandons marks a stop that was ordered because the status command hangs, so that another node takes over afterwards. If that stop
+	// could not be verified (Unstopped), the kills that follow keep the mark.
+	stillAbandons := m.lastStep.abandons && m.state == Unstopped
+	// A slow, orderly stop is safe only while this node still has permission to hold the claim (to.Permitted), because no other node can
+	// start the services during that time.
 	mayTakeItsTime := mode == gracefully && to.Permitted
 	m.lastStep = stepEffect{partial: sparesEarly, abandons: stillAbandons}
 	m.state = Stopping

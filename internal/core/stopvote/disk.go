@@ -1,9 +1,11 @@
 package stopvote
 
-// A node that has left a lasting vote records that on its disk, and waits after its next start. If the disk is wiped or restored from a
-// backup, the node would not know that it has to wait. This file detects that, by comparing the disk with the node's record at the
-// witness. A run is one start of the daemon. A lasting vote is one that a node leaves at a shutdown while the witness is unreachable, and
-// by which the other nodes keep their VIPs. If the node took a VIP on its return without waiting, there could be two holders.
+// A node that shuts down while the witness is unreachable may leave a "lasting vote", by which the other nodes keep their VIPs. The node
+// records that vote on its disk, so that after its next start it waits for the others before it takes a VIP. Without that wait there could
+// be two holders.
+//
+// If the disk is wiped or restored from a backup, the node no longer knows that it has to wait. This file detects such a disk by comparing
+// it with the node's record at the witness. Both name a run, which is one start of the daemon. Later runs have higher numbers.
 
 // CheckpointEvery is how many renewals pass before the node copies their count to its disk, about every six minutes. A node in mode lease
 // renews its record at the witness all the time, and the record counts those renewals. So the copy shows how old the disk's contents are.
@@ -53,12 +55,14 @@ func (d *Disk) Observe(run, renewals uint64, voteOut bool) Loss {
 		d.renewals = renewals
 		return NoLoss
 	}
-	overwritten := d.renewals != 0 // only a record from before this run's first renewal shows what earlier runs have done
+	// This run's first renewal overwrites the record that earlier runs have left at the witness. After that, a comparison shows nothing.
+	overwritten := d.renewals != 0
 	if voteOut || overwritten {
 		return NoLoss
 	}
 	unknownRun := run > d.lastRun
-	// A copy from the middle of the last run knows that run, but not how it ended. An intact disk may miss one checkpoint.
+	// A backup made in the middle of the last run has the right run number, but too low a count of renewals. An intact disk lags too: by up
+	// to CheckpointEvery, or twice that if its last checkpoint was not written. Only a larger gap counts as a loss.
 	unknownRenewals := d.checkpoint != 0 && renewals > d.checkpoint+2*CheckpointEvery
 	if !unknownRun && !unknownRenewals {
 		return NoLoss

@@ -8,10 +8,11 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// A parting vote lets one node of a pair keep its claims (groups of VIPs and services) for a few minutes while the other node and the
-// witness are both rebooted. Without it, that node would have no voter left, and would drop its VIPs. The node that leaves the vote at its
-// clean shutdown takes no claim after its return until the vote has ended. This file handles the reports by which the members learn whether
-// such a vote counts.
+// A claim is a group of VIPs and services. In a cluster of two nodes and a witness, the holder needs the vote of one other member to keep
+// its claims. If the other node and the witness were both rebooted, it would have no voter left, and would drop its VIPs.
+//
+// So a node that shuts down cleanly may give its peer a "parting vote", which stays valid for a few minutes. When that node comes back, it
+// takes no claim until the vote has ended. This file handles the reports by which the members learn whether such a vote counts.
 //
 // A run is one start of a daemon, and has a number. A report lists the newest run of each node that its sender has heard of. Suppose that
 // n1 holds, and that run 7 of n2 shuts down and leaves a vote. If the witness shuts down next, its last report, the "notice", lists run 7.
@@ -89,9 +90,11 @@ func (p *Pair) Witness() Report {
 	return p.reports[p.witnesses[0]]
 }
 
-// NoteReport keeps the newest report of each member, and picks up the vote or the notice in a final one. recorded is the run with which the
-// sender is registered in the etcd of the witness, or 0 if there is none. It is kept with a vote, because a later change shows that the
-// sender is back.
+// NoteReport keeps the newest report of each member. From the last report before a shutdown, it also takes a node's vote or the witness's
+// notice.
+//
+// recorded is the sender's run according to the witness's etcd, or 0 if etcd has none. It is saved with a vote, so that [Pair.ExpireVote]
+// can tell from a later change in etcd that the sender has restarted.
 func (p *Pair) NoteReport(now time.Time, r arbiter.Report, recorded uint64) {
 	from, member := p.members.Member(r.Node)
 	last := p.reports[r.Node]
@@ -104,12 +107,13 @@ func (p *Pair) NoteReport(now time.Time, r arbiter.Report, recorded uint64) {
 		Parting: r.Parting, From: from, Stopping: r.Leaving, incarnation: r.Incarnation, seq: r.Seq,
 		acceptsSelf: last.acceptsSelf || r.Parting.Witness == p.self.Run,
 	}
-	// A witness holds nothing, so it needs no vote. And a sender that goes on running could still take a claim, or grant one. Leaving marks
-	// the last report before a clean shutdown.
+	// Only the last report before a clean shutdown (Leaving) can carry a vote or a notice, because a sender that goes on running could
+	// still take a claim, or grant one. A witness holds nothing, so it has no use for either.
 	if p.self.IsWitness || !r.Leaving {
 		return
 	}
-	// Another witness, or another run of this one, may have told the other node that its vote has ended.
+	// A notice counts only if it comes from the only witness, and from the run of it that this node has accepted. Any other witness or run
+	// may already have told the other node to stop waiting.
 	isNotice := from.Witness && len(p.witnesses) == 1 && r.Parting.Run == p.accepted
 	// For is how long the vote counts, and is 0 if the sender has left none.
 	isVote := slices.Contains(p.nodes, r.Node) && r.Parting.Vote.For > 0
@@ -146,8 +150,8 @@ func (p *Pair) FromReportedRun(r arbiter.Request) bool {
 // out for as long as the other node may be holding by such a vote.
 func (p *Pair) Announce(now time.Time, own arbiter.PartingVote) arbiter.Parting {
 	relies := p.vote.run != 0 || now.Before(p.reliedUntil)
-	// The zero value would tell the peer that this member counts no vote. So it must not be sent while a vote is relied on, even if the
-	// members are no longer a pair.
+	// The peer reads an empty announcement as "this member counts no vote", and would stop waiting. So a member that may still hold by a
+	// vote (relies) never sends an empty one, even if the members are no longer a pair.
 	if p.nodes == nil && !relies {
 		return arbiter.Parting{}
 	}
