@@ -7,10 +7,12 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// A database's former primary may have writes that the new primary lacks, and lacks those made since. So it stays out: it may not hold the
-// claim (the VIPs and services of its group) again. For that, the members keep a record of who last ran the service, which l.last returns
-// (see succession.go). This file has the two ways back in, which are the guard's rejoin command and an operator's confirmation. It also
-// lets a holder put the other nodes out. A guard is the configuration block of the service.
+// After a database has failed over, the data on its former primary is outdated: it lacks the new primary's writes, and may contain writes
+// that were never replicated. So that node "stays out", which means that it may not hold the claim (the VIPs and services of the group).
+// The node learns this from the members' record of who last ran the service, which l.last returns (see succession.go).
+//
+// This file has the two ways back in: the rejoin command in the service's configuration block (its "guard"), and an operator's
+// confirmation. It also lets a holder declare the data of all other nodes outdated, so that they stay out.
 
 type (
 	// Rejoin tells the daemon to run a guard's rejoin command, which makes this node's server a replica of Holder. RejoinDone follows.
@@ -58,7 +60,8 @@ func (l *successionState) rejoin(now time.Time) {
 	if holder != last.Node {
 		return // the command would copy the data of a node that does not have the newest
 	}
-	// The command starts the service as a replica, and takes long. A fenced node must run nothing.
+	// The command takes long and starts the service as a replica. So it runs only on an idle backup that is not shutting down, and not on a
+	// fenced node, which must run nothing.
 	undisturbed := c.is(Idle) && !c.n.stopping && !c.isFenced()
 	if !undisturbed {
 		return
@@ -114,12 +117,15 @@ func (o order) clearGuard(name string) (text string, err error) {
 	switch why, unread := l.waits(s); {
 	case l.keepsOut():
 		c.n.keeper.Runs.Clear(l.guard(), l.last().At)
-		c.services.roles.served = true // this ends the time in which a node with a primary gets the first chance at the claim
+		// After a start, a node leaves the claim for a while to the node that has a primary or last ran the service (see headStart).
+		// Setting served ends that wait.
+		c.services.roles.served = true
 		outcome = wording.GuardCleared(c.cfg.Name)
 	case c.serves() && unread: // this holder is waiting for unreachable nodes that may have a newer record
 		l.vouched = true
 		outcome = wording.StartsUnread(l.guard(), why)
-	case c.cfg.Stateful.Roles && l.last().Node == "": // the database has never been promoted by solovip
+	// solovip has never promoted this database on any node, so the operator is choosing this node as the first primary.
+	case c.cfg.Stateful.Roles && l.last().Node == "":
 		l.chosen = true
 		outcome = wording.MayPromoteFirst(l.guard())
 	default:
@@ -138,8 +144,8 @@ func (o order) excludeOthers(ev ExcludeOthers) error {
 	// The command is only for a guard with stay_out in its configuration.
 	case !l.c.cfg.Stateful.StayOut:
 		return wording.LacksStayOut(l.guard()).Err()
-	// Only a holder whose own record is safely stored (counted) may do this. Otherwise a node with older data could put the one with the
-	// newest out.
+	// Only a holder may do this, and only once enough members have stored the record that it runs the service (counted). Otherwise a node
+	// with older data could exclude the node that has the newest data.
 	case !l.c.is(Adding, Held) || !l.counted:
 		return wording.ExcludeOnHolder(l.guard(), l.c.cfg.Name).Err()
 	}

@@ -17,23 +17,25 @@ import (
 // This file records what only the holder of a claim (a group of VIPs and services) knows: when it started and stopped serving clients,
 // and why it released the claim. Package timeline merges these entries from all members into the history that `solovip events` shows.
 //
-// The "outage" of a claim is the finding, or problem, which shows that this holder serves nobody. c.recorded is what the history last said
-// about the claim. A health check changes between passing and failed only after enough results in a row. Until then, one that has begun to
-// fail is Doubted, and one that has begun to pass again has the finding HealthRecovers.
+// At each step, watchOwn compares how a claim is served now with what the history last said about it (c.recorded), and adds an entry for
+// each change. A holder has an "outage" while it has a problem that keeps it from serving any client.
+//
+// A health check counts as failed, or as passing again, only after several results in a row. The entries refer back to the first of those
+// results, which is closer to the time of the real change.
 
 // maxEntries limits how many entries are kept until Entries is called. Further ones are dropped. One step adds at most three per claim.
 const maxEntries = 4 * arbiter.MaxClaims
 
-// Entries returns and removes the entries that this node has made for the cluster's history since the last call. They include its
-// Events.
+// Entries returns and removes the entries that this node has made for the cluster's history since the last call. Each event that the node
+// records for its status is among them (see enterEvent).
 func Entries(n *Node) []timeline.Entry {
 	entries := n.history.entries
 	n.history.entries = nil
 	return entries
 }
 
-// Problems returns all problems that this node has found itself, including the problems of the machine, which the function host supplies.
-// Its reports carry only the worst ones.
+// Problems returns all problems that this node has found itself, whereas its reports to the other members carry only the worst ones. The
+// function host supplies the problems of the machine.
 func Problems(n *Node, now time.Time, host func() []health.Problem) []health.Problem {
 	return slices.Concat(n.reports.ownProblems(now), Seen(n, now, host))
 }
@@ -74,7 +76,9 @@ func (s claimView) ownService() ownService {
 	started := !s.hasGuards() || s.condition() == arbiter.Serving
 	is := ownService{held: s.is(Held), serves: started && outage.Code == ""}
 	switch {
-	case outage.Code != readiness.HealthRecovers: // a recovering check is no new failure
+	// HealthRecovers means that a failed health check has begun to pass, but not yet often enough in a row. That is no new failure. It is
+	// the possible start of a recovery, whose time the second case keeps.
+	case outage.Code != readiness.HealthRecovers:
 		is.failure = s.failureOf(outage)
 	case started:
 		is.answers = cmp.Or(s.claim.recorded.answers, s.now)
@@ -122,19 +126,20 @@ func (h *history) watchOwn(now time.Time, c *claim) {
 		e.EarlierMS = max(0, status.Age(now, was.doubted))
 		h.enter(e)
 	}
-	if c.healthIs(healthcheck.Doubted) {
+	if c.healthIs(healthcheck.Doubted) { // a check has begun to fail, but not yet often enough in a row to count
 		is.doubted = cmp.Or(was.doubted, now)
 	}
 	c.recorded = is
 	switch {
 	case !is.held:
-		_, why := h.end(now, c, h.n.cfg.Name, now)
+		_, why := h.end(now, c, h.n.cfg.Name, now) // why this node's holding has ended
 		e := entry(status.Released, why.String())
 		e.Token = c.token
 		if l, isLeaving := c.phase.(*leaving); isLeaving {
 			// A release is forced if the permission has ended, and planned if an operator or a reload has asked for it.
 			e.Failover = l.forced
-			e.AtLeast = !l.planned // after a failure, the outage may have begun before the release
+			// AtLeast marks the measured outage as a lower bound. Before an unplanned release, clients may already have gone unserved.
+			e.AtLeast = !l.planned
 		}
 		e.InOrder = h.n.stopping || h.n.kept.Standby || c.damping.HandedOver() // an operator has caused the release
 		h.enter(e)

@@ -73,7 +73,9 @@ func (b bucketSource) Could(_ time.Time, o grant.Outlook) grant.Chance {
 	if slices.Contains(o.Lost, theBucket) || b.Trouble() != nil {
 		return grant.Chance{Text: "the bucket cannot vote"}
 	}
-	const trips = 4 // a read that is under way, the one from which the wait counts, one after it, and the write
+	// A takeover needs up to four round trips to the store: a read that is already under way, the request that starts the wait, a read
+	// after the wait, and the final write.
+	const trips = 4
 	after := grant.TakeOver(b.k.set.Mode, b.k.set.Timing, o.Advert, o.Down).ByBucket()
 	return grant.Chance{By: arbiter.ByBucket, Text: "by the vote of the bucket", After: after, Lag: trips * b.took}
 }
@@ -165,9 +167,11 @@ func (b *Bucket) pairing() string {
 	return fmt.Sprintf("%s %d %s", b.name, members.Epoch, digest)
 }
 
-// stamp returns the unique number of the newest write that this node has seen, which it reports so that the peer can compare objects. It
-// returns 0 if there is none, or if the store is unsafe. It also returns 0 while the disk still names a different bucket, because after a
-// restart this node could get a vote from that one.
+// stamp returns the unique number of the newest write that this node has seen. The node reports it, and the peer pairs if it sees the same
+// number. The result is 0, which prevents pairing, if no write has been seen or if the store is unsafe.
+//
+// The result is also 0 until an older pairing has been erased from this node's disk. Otherwise the peer could pair with the new bucket
+// while this node restarts with its old configuration and uses the old one. Each node would then get a vote from its own bucket.
 func (b *Bucket) stamp() uint64 {
 	object, _ := b.pacer.Object()
 	pairedElsewhere := b.k.agreement.OnDisk().Bucket != "" && !b.paired()
@@ -302,8 +306,9 @@ func (b *Bucket) need(now time.Time) (need bucket.Need) {
 	if b.peerInSync(now) && !b.storeTest.unsafe {
 		r := b.object().Record
 		outdated := !r.Whole || r.Epoch != b.epoch()
-		// Until the nodes are paired, they leave a valid record unchanged. If they kept rewriting it, they might never both see the same
-		// stamp.
+		// Probe allows a routine write, and Soon shortens the pauses between requests. An outdated record is rewritten soon. A valid record
+		// is rewritten now and then, but only once the nodes are paired. Before that, they only read it, at short intervals: each write
+		// changes the stamp, so they might otherwise never both see the same one.
 		need.Probe = outdated || b.paired()
 		need.Soon = outdated || !need.Probe
 	}
@@ -449,9 +454,11 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 		k.tell(true, "", "the object in the bucket is older than a version that this node has already seen, "+
 			"so it is treated as deleted", "")
 	}
+	// A write for a takeover already contains the token that this node wants to use. Learning that token here would make it look
+	// used by another holding, and the takeover would have to start again with a higher one.
 	ownWrite := r.Node == k.set.Name && r.Incarnation == k.incarnation
 	if ownWrite {
-		return // the tokens may belong to this node's own unfinished takeover, which they must not outdate
+		return
 	}
 	for name, c := range r.Claims {
 		k.Learn(name, c.Token)
@@ -469,8 +476,8 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	// has renewed or taken a claim, as opposed to a bid or a mere test of the store.
 	seenRenewing := before.Version != "" && r.Purpose == bucket.Holds
 	if seenRenewing {
-		// since is when this node first knew of the record, which may have been from the peer's report, before this read. The renewal is
-		// dated to that time, but at most half a write interval back.
+		// The renewal happened before this read. since is when this node first knew of the record, which is earlier than now if the peer
+		// has already reported its stamp. That time is used as the time of the renewal, unless it is more than half of WriteEvery ago.
 		_, since := b.pacer.Object()
 		b.seen.renewed = later(since, now.Add(-bucket.WriteEvery/2))
 	}

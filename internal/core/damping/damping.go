@@ -66,8 +66,9 @@ type Bid struct {
 
 // Preempt decides whether this node may ask a holder of lower priority for the claim. It returns the zero Wait if it may.
 //
-// There are two kinds of move. A failback takes the claim from a holder that works, and can afford to wait. A rescue takes it from a
-// holder that is failing. If both apply, the earlier one counts, so that the long waits of a failback do not prolong an outage.
+// There are two kinds of move. A failback takes the claim from a holder that works, and can afford to wait. A rescue takes it from a holder
+// that is failing. If a rescue is allowed, the wait ends as soon as either kind of move is due, so that the long waits of a failback do not
+// prolong an outage.
 func (r *Record) Preempt(now time.Time, b Bid) Wait {
 	switch {
 	// An operator has moved the claim away from this node, and a failback would undo that.
@@ -90,25 +91,27 @@ func (r *Record) Preempt(now time.Time, b Bid) Wait {
 	return wait
 }
 
-// failback returns the wait for a move away from a holder that works. Such a move cuts the clients' connections and gains them nothing,
-// so this node first has to show that it is healthy. The cases go from the most serious doubt about this node to the least. A node is
-// "unproven" if its services or VIPs failed when it last held the claim, and a holder is "lowered" if a failing tracker has reduced its
-// VRRP priority.
+// failback returns the wait for a move away from a holder that works. Such a move cuts the clients' connections and gains them nothing, so
+// this node first has to show that it is healthy. The cases go from the most serious doubt about this node to the least.
 func (r *Record) failback(now time.Time, b Bid) Wait {
-	unproven := b.Self.FailedTrial()
+	unproven := b.Self.FailedTrial() // this node's services or VIPs failed when it last held the claim
 	holderFails := b.Holder.Lowered() || b.Holder.Level == readiness.Broken
 	switch {
 	case now.Before(b.SteadyAt):
 		return Wait{Reason: Recovering, Until: latest(b.SteadyAt, r.fitness.provenAt(b.Delay))}
-	case unproven && (r.trial.Spent || !b.Testable): // the one further try is used up, or a failure would not be undone quickly
+	// Only holding the claim can show that an unproven node is repaired, so such a node gets one automatic failback as a trial. There is no
+	// trial if that one has been used (Spent), or if another failure would not be noticed and undone quickly.
+	case unproven && (r.trial.Spent || !b.Testable):
 		return Wait{Reason: Unproven}
-	// An unproven node gets one more try by itself, but not before trial.Due.
+	// The trial is still available, but is not due yet.
 	case unproven && now.Before(r.trial.Due):
 		return Wait{Reason: Unproven, Until: r.trial.Due}
 	case now.Before(r.failures.nextFailback):
 		return Wait{Reason: TakeFailed, Until: r.failures.nextFailback}
+	// A failing tracker has lowered the holder's VRRP priority. As in keepalived, the claim then moves at once. The exception is a node
+	// that has recently handed the claim over because of a problem of its own (gaveWay), which has to pass the remaining cases.
 	case b.Holder.Lowered() && !r.fitness.gaveWay:
-		return Wait{} // a weight moves the claim at once, as in keepalived, unless this node has recently had to hand it over
+		return Wait{}
 	// This node would not serve properly now, or one of its health checks has just begun to fail.
 	case r.fitness.unhealthy, b.Self.Has(readiness.HealthDoubted):
 		return Wait{Reason: Worse}
@@ -139,7 +142,8 @@ type Holding struct {
 
 // Relieve decides whether an unfit holder should hand the claim to a better node now. It returns the zero Wait if it should.
 func (r *Record) Relieve(now time.Time, h Holding) Wait {
-	// stays is a real wait only if the service seems to be overloaded and still serves some clients, whom a move would cut off.
+	// If the service seems to be overloaded but still serves some clients, a move would cut them off, and stays says how long to put the
+	// move off. Otherwise stays is the zero Wait.
 	stays := r.protectClients(now, h.Served)
 	switch {
 	case r.fitness.healthFails && !h.Shared && stays.Reason == None:

@@ -37,14 +37,14 @@ type Monitor struct {
 	Of      Holding   // for a check of a VIP, the holding that the results are about; zero if none is being tested
 
 	Redirect     string    // the last run's warning about a redirect; see Result
-	FailingSince time.Time // the first of the failures in a row; zero if the last run was none
-	// Adjacent says that, when the VIP last answered this backup, the members' own traffic reached the holder over the VIP's link. If that
-	// traffic stops too, the fault may be in the link between the two nodes, and not in the VIP.
+	FailingSince time.Time // when the current series of failures began; zero if the last run did not count as a failure
+	// Adjacent says that, when the VIP last answered this backup, the gossip mesh reached the holder over the same link as the VIP. If the
+	// mesh later loses that path too, the link between the two nodes may be cut, and a failed request does not show that the VIP is down.
 	Adjacent bool
 
 	Dead      bool      // the current series of failures includes one that load cannot explain, such as a refused connection
-	Served    time.Time // when a run last passed, or found that the service serves clients all the same
-	flappedAt time.Time // when errors and good answers last came in turn
+	Served    time.Time // when a run last passed, or failed but saw signs that clients are served (Failure.ServesClients)
+	flappedAt time.Time // when the service last alternated between errors and good answers, which suggests overload
 
 	// A holder's request to its own VIP never crosses the network, so it can fail while clients are served. These fields let the backups'
 	// results overrule such a failure. Compare sets them.
@@ -54,7 +54,7 @@ type Monitor struct {
 
 	losses losses // on a backup, this tells packet loss from an outage of the VIP
 
-	streak int       // results in a row that speak for another state
+	streak int       // results in a row that contradict the verdict; at Fall, the verdict changes
 	run    uint64    // the number of the run whose result is awaited; 0 if none is
 	due    time.Time // of the next run
 }

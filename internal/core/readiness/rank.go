@@ -75,9 +75,12 @@ func falseFirst(a, b bool) int {
 // class returns the level by which a node is ranked. Within a class, the priority decides. Weak and Doubtful nodes are in the class Ready,
 // so that the weights in a keepalived configuration keep their meaning.
 //
-// Nobody can tell whether a missing route is worse than a failing weighted check. So an Impaired or Unproven node is demoted only while
-// some node is fully healthy. The condition looks at all nodes, not just the two being compared. Otherwise the order would not be
-// transitive, and the claim could circle between three nodes that are each better than the last.
+// A Broken node is always in the lowest class. An Impaired or Unproven node is in a class below Ready only while some node is fully
+// healthy. If every node has a problem, such as a missing route on one and a failing weighted check on another, solovip cannot tell which
+// problem is worse, and leaves the choice to the priority.
+//
+// The search for a healthy node covers all nodes, not just the two being compared. Otherwise the order would not be transitive, and the
+// claim could circle between three nodes that are each better than the last.
 func (r Ranking) class(n Node) Level {
 	demoted := n.Level == Broken || (n.Level < Weak && r.anyHealthy)
 	if demoted {
@@ -127,8 +130,9 @@ func (r Ranking) Ahead(name string) (count int) {
 // MayPreempt reports whether the taker is healthy enough to get the claim from the holder on account of its higher priority. Both sides
 // apply it: the taker before it asks, and the holder before it agrees.
 func (r Ranking) MayPreempt(taker, holder Node) bool {
-	// A node is Lowered while a failing tracker reduces its priority. If only the holder is, the move helps even though a health check
-	// fails on both nodes. Beside ignores such shared failures, which would otherwise make the taker count as Broken.
+	// Suppose that the same health check fails on both nodes, which makes both Broken, and that a failing tracker has also lowered the
+	// priority of the holder alone. The taker is then the better node. Beside removes the shared failure from the taker's findings, so that
+	// this failure does not prevent the move.
 	if holder.Lowered() && !taker.Lowered() {
 		taker = taker.Beside(holder.Checks)
 	}
@@ -152,9 +156,9 @@ func (r Ranking) Relief(holder Node, except ...string) Node {
 		// Beside returns a node without its failing health checks, if all of them are down on the other node too.
 		n = n.Beside(holder.Checks)
 		own := holder.Beside(n.Checks)
-		// A node with an older release is skipped if it would hand the claim back for a problem of its own, or may have the same problem
-		// as the holder without reporting it. Older marks a release that reports no findings, and Untold one that does not even report
-		// missing addresses.
+		// Two kinds of node with an older release are skipped. One that does not report missing addresses (Untold) may have the holder's
+		// problem without saying so. One that reports no findings (Older), but whose report shows it to be Impaired or worse, would hand
+		// the claim back.
 		unsure := n.Untold || (n.Older && n.Level <= Impaired)
 		// A node whose check has just begun to fail is skipped too. It may have the holder's fault, which merely showed there first.
 		unsure = unsure || n.Has(HealthDoubted)
@@ -178,11 +182,11 @@ const (
 	Serving              // one serves, or would
 )
 
-// Offer returns the best service that the ranked nodes can give. A node that has failed calls it on a ranking of its peers, to decide
-// how long to keep away. holds says that the calling node has the claim.
+// Offer returns the best service that the ranked nodes can give. A node that has failed with the claim calls it on a ranking of its peers.
+// The better their offer, the longer that node waits before it takes the claim again. holds says that the calling node has the claim.
 func (r Ranking) Offer(holds bool) Offer {
-	// CheckFails means that a tracked script or process fails. Such a holder does not hand over by itself, and yields only to a higher
-	// priority. A healthy backup may not have one, so the caller must not keep away in the hope that this backup takes over.
+	// A holder whose tracked script or process fails (CheckFails) does not hand over by itself, and yields only to a higher priority. A
+	// healthy backup may have a lower priority, and would then never take over. So the offer is Failing even if there is such a backup.
 	if r.Holder().Has(CheckFails) {
 		return Failing
 	}

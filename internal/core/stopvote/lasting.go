@@ -13,8 +13,9 @@ type LastingVote struct {
 	witnessBack time.Time // the witness's first answer after that; zero if there was none
 }
 
-// LastingVoteIn returns the vote in a report that arrives now, if the report says that its sender is shutting down (Leaving) and has left a
-// vote (Left). A vote in any earlier report would be unsafe, because a node that goes on running could still take the VIPs itself.
+// LastingVoteIn returns the vote in a report that arrives now, or the zero LastingVote. The report has to say both that its sender has left
+// a vote (Left) and that the sender is shutting down (Leaving). A sender that goes on running could still take the VIPs itself, so counting
+// its vote would be unsafe.
 func LastingVoteIn(now time.Time, r arbiter.Report) LastingVote {
 	if r.Leaving && r.Left {
 		return LastingVote{arrived: now}
@@ -22,9 +23,10 @@ func LastingVoteIn(now time.Time, r arbiter.Report) LastingVote {
 	return LastingVote{}
 }
 
-// WitnessAnswered records an answer from the witness. Only the first answer after the vote's arrival counts. If later ones did, the vote
-// would outlast the time for which its node keeps quiet after a restart. During that time the returned node takes no VIP, so the two nodes
-// cannot both hold one.
+// WitnessAnswered records an answer from the witness. The first answer after the vote's arrival starts the countdown to the vote's end.
+//
+// Later answers must not restart that countdown. When the node that left the vote comes back, it takes no VIP for a limited time only. If
+// each answer extended the vote, this node could still be holding a VIP by that vote when the returned node takes the same VIP.
 func (v *LastingVote) WitnessAnswered(at time.Time) {
 	if v.witnessBack.IsZero() && !at.Before(v.arrived) {
 		v.witnessBack = at

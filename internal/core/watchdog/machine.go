@@ -3,8 +3,10 @@ package watchdog
 import "time"
 
 // The hardware watchdog resets the host unless it is "petted" before its timeout runs out. That is the only way to stop the services of a
-// holder that hangs, before the next holder starts its own. This file decides when to pet it. The caller passes in two limits: Timeouts has
-// the timeout to ask for (Want) and the longest safe one (Most), and Machine.Limit sets the latest time for the reset.
+// holder that hangs, before the next holder starts its own. This file decides when to pet the watchdog.
+//
+// When the caller opens the device, it passes Timeouts: the timeout to ask the driver for (Want), and the longest one that is safe (Most).
+// From then on, the caller uses Machine.Limit to say by when the host has to be reset if the daemon hangs.
 
 const (
 	// retryEvery is how often a missing device is looked for.
@@ -76,7 +78,7 @@ func (m *Machine) Opened(now time.Time, d Device) {
 	}
 }
 
-// Observe takes the state of the device, as after a pet that has failed.
+// Observe records the driver's latest answer, to opening the device or to a pet, and updates Trouble from it.
 func (m *Machine) Observe(d Device) {
 	m.device = d
 	switch {
@@ -104,8 +106,9 @@ func (m *Machine) Limit(resetBy time.Time) {
 		m.petUntil = time.Time{}
 		return
 	}
-	// A device whose timeout is too long cannot reset the host in time anyway. The excess is added, because otherwise the device would
-	// never be petted, and would reset a healthy holder.
+	// A pet delays the reset by one timeout, so the last safe pet is one timeout before resetBy. If the device's timeout is too long, that
+	// instant may always be in the past, and a healthy holder would be reset for lack of pets. Adding the excess treats such a device as if
+	// it had the longest safe timeout. Its reset then comes too late, which Trouble reports.
 	m.petUntil = resetBy.Add(m.excess() - m.device.Timeout)
 }
 
