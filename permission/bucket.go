@@ -477,7 +477,7 @@ func (b *Bucket) learn(now time.Time, o, before bucket.Object) {
 	seenRenewing := before.Version != "" && r.Purpose == bucket.Holds
 	if seenRenewing {
 		// The renewal happened before this read. since is when this node first knew of the record, which is earlier than now if the peer
-		// has already reported its stamp. That time is used as the time of the renewal, unless it is more than half of WriteEvery ago.
+		// has already reported its stamp. The renewal is dated to since, or to half of WriteEvery ago if since is older than that.
 		_, since := b.pacer.Object()
 		b.seen.renewed = later(since, now.Add(-bucket.WriteEvery/2))
 	}
