@@ -18,9 +18,8 @@ import (
 // failing health check or a dead link. This file gathers the findings from all parts of the node. They go into the node's reports, and
 // package readiness ranks the nodes by them.
 //
-// A claimView is a claim at one instant. s.damping remembers this node's recent failures with the claim, and its Trial says whether the
-// services or VIPs worked when the node last held it. Guarded services are those that solovip starts and stops: services.Held run only on
-// the holder, and services.Always on every node.
+// Guarded services are those that solovip starts and stops. The ones in services.Held run only on the holder of the claim, and the ones in
+// services.Always run on every node.
 
 // Findings is an event by which a part of the daemon reports one kind of problem on this host. It replaces the previous Findings with
 // the same code, so an event without subjects clears the problem.
@@ -84,8 +83,8 @@ func (s claimView) findings() []readiness.Finding {
 	return all
 }
 
-// localFindings returns the findings except for those from requests to a VIP. It is separate because those requests are only made while
-// there is no other known outage.
+// localFindings returns all findings except the failed test requests to the claim's VIPs. The holder uses this list to decide whether to
+// test its VIPs at all: during a known outage, a silent VIP would only be a symptom of that outage.
 func (s claimView) localFindings() []readiness.Finding {
 	all := slices.Concat(s.n.found.of(s.cfg.Name), s.serviceFindings(), s.checkFindings(), s.healthFindings())
 	if _, dead := s.deadLink(); dead.Code != "" {
@@ -98,7 +97,8 @@ func (s claimView) localFindings() []readiness.Finding {
 	if vip := s.missingVIP(); vip != "" {
 		all = append(all, readiness.Found(readiness.MissingVIP, vip))
 	}
-	// A failed take counts for as long as this node keeps away from the claim because of it.
+	// After a failed attempt to take the claim, this node leaves the claim to others for a while. The failure is a finding until that time
+	// is over. Passing Serving asks StaysOut for the longest such wait, the one that applies when another node is able to serve.
 	if last := s.damping.LastFailure(); last.Cause == damping.Take && s.early(s.damping.StaysOut(readiness.Serving)) {
 		all = append(all, readiness.Found(readiness.TakeFailed, last.Why))
 	}
@@ -108,7 +108,8 @@ func (s claimView) localFindings() []readiness.Finding {
 // serviceFindings returns the findings about the claim's guarded services.
 func (s claimView) serviceFindings() (all []readiness.Finding) {
 	always := &s.services.Always
-	// Why is the reason of the last failure, and is empty if there was none. condition is Failing only on a holder whose services fail.
+	// Services that run on every node count as down if they have a recorded failure (Why), and are neither up nor starting again. On the
+	// holder, condition also covers the services that run only there.
 	downHere := always.Why() != "" && !always.Up() && always.State() != service.Starting
 	if downHere || s.condition() == arbiter.Failing {
 		all = append(all, readiness.Found(readiness.ServiceFails))
@@ -137,11 +138,13 @@ func (c *claim) blindFinding() readiness.Finding {
 	return readiness.Found(readiness.ServiceUnknown, called(c.cfg), c.services.Held.Blind())
 }
 
-// unproven reports whether the guarded services or the VIPs failed when this node last held the claim, and have not worked here since.
-// Services that run on every node can prove themselves on a backup. All others need the claim for that.
+// unproven reports whether the guarded services or the VIPs failed when this node last held the claim, and have not worked here since. The
+// damping record keeps that failure in its Trial.
+//
+// If all the services run on every node, a backup can show that they work again by running them for a while without a failure. VIPs and
+// holder-only services cannot be tested on a backup, so their failure stands until this node holds the claim again.
 func (s claimView) unproven() bool {
-	// cfg.Guarded says that some services run only on the holder, and hasGuards that there are services of either kind. Steady means that
-	// they have run for a while without a failure.
+	// cfg.Guarded is true if the claim has holder-only services.
 	proven := !s.cfg.Guarded && s.services.Always.Steady(s.now)
 	if !s.hasGuards() {
 		proven = !s.triesVIPs() // without try_vip, as after a reload has removed it, there is nothing left to prove

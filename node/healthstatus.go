@@ -16,8 +16,11 @@ import (
 // either tests this node's own service, or "tries" a VIP as a client would. A claim is a group of VIPs and services that move together, and
 // a guard is the configuration block of one service. A check has the name of its guard.
 //
-// A monitor holds the state of one check. For a try, m.Of names the holder that it tests, and m.Of.Own says that this is the node itself.
-// The holder's own request never crosses the network, so a backup that gets an answer "contradicts" the holder's failure.
+// A monitor (m) holds the state of one check. For a try, m.Of.Node is the holder whose VIP is tested, and m.Of.Own is true if that holder
+// is this node.
+//
+// The holder's request to its own VIP never crosses the network, so it can fail while clients are being served. If that request fails but a
+// backup gets an answer from the same VIP, the backup is believed, and the holder's failure counts as "contradicted".
 
 // targetOf returns the address or URL that a check tests, in the form shown to operators.
 func targetOf(c healthcheck.Check) string {
@@ -34,9 +37,9 @@ func resultOf(m *healthcheck.Monitor) (result arbiter.CheckResult, why string) {
 		return arbiter.Answers, ""
 	case m.Of.Own && m.Contradicted():
 		return arbiter.NotChecked, wording.OwnRequestMisleads.String()
-	// LosesRequests says that this backup's requests time out only now and then, which suggests packet loss. In this case the latest
-	// request was answered, although more answers are needed before the check passes. It is reported as answering all the same, because a
-	// holder whose own requests fail moves the VIP unless some backup gets an answer.
+	// This backup's requests time out now and then, which suggests packet loss. The latest one was answered, but the check needs more
+	// answers before it passes (Recovering). The result is Answers all the same, because the VIP evidently works. Without that report, a
+	// holder whose own requests fail would give up a working VIP.
 	case m.LosesRequests() && m.State == healthcheck.Recovering:
 		return arbiter.Answers, ""
 	case m.LosesRequests():
@@ -110,8 +113,8 @@ func (s claimView) shownChecks() (all []status.Check) {
 	return slices.Concat(all, byPeers, ofOwnVIPs)
 }
 
-// shownCheck returns one monitor for the status. A check that has passed only with an HTTP redirect gets a warning (m.Redirect). A try
-// leaves it out if the same guard's check of this node's own service already shows one.
+// shownCheck returns the status entry for one monitor. If the check has passed only with an HTTP redirect, the entry shows a warning. A
+// guard may check both this node's own service and the VIP. If both are redirected, only the entry for the own service has the warning.
 func (s claimView) shownCheck(m *healthcheck.Monitor) status.Check {
 	shown := status.Check{Guard: m.Name, VIP: m.TriesVIP(), Target: targetOf(m.Check), From: s.n.cfg.Name, AgeMS: status.Age(s.now, m.At)}
 	shown.Result, shown.Why = resultOf(m)
@@ -124,8 +127,9 @@ func (s claimView) shownCheck(m *healthcheck.Monitor) status.Check {
 	return shown
 }
 
-// healthFacts returns the claim's failed checks for package diagnose. It leaves out results about an earlier holder, and a holder's
-// failed request to its own VIP if a backup has a result, because the backup sees what clients see.
+// healthFacts returns the claim's failed checks for package diagnose. It leaves out a try that has no usable result about the present
+// holder. It also leaves out the holder's failed request to its own VIP if a backup has tested that VIP, because the backup sees what
+// clients see: either the VIP answers the backup and there is no outage, or the backup reports the failure itself.
 func (s claimView) healthFacts() (all []diagnose.FailedHealth) {
 	for _, check := range s.cfg.Checks {
 		m := s.n.health.Of(check)

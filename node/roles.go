@@ -7,14 +7,17 @@ import (
 	"github.com/solovip/solovip/internal/core/wording"
 )
 
-// A service with roles, such as PostgreSQL, runs on every node, and the holder of its claim (the group of VIPs and services) promotes it
-// to primary. This file covers the time in which solovip has not promoted it itself: after a boot, or when solovip is put in front of a
-// running database. One server may then be a healthy primary already. That server is left running and its node gets the claim, because
-// promoting a different one would create two primaries or lose writes.
+// A service with roles, such as PostgreSQL, runs on every node, as the primary or as a standby (a replica). The node that holds its claim
+// (the group of VIPs and services) promotes the local server to primary.
 //
-// services.Always runs the server, and services.Held promotes it, so Held.MayRun means that this node may have promoted it.
-// services.succession has the members' record of who last ran the service, which "keeps out" a node whose data may be outdated. A replica
-// is also called a standby. s.early(t) reports whether t is still in the future, and if so has the claim evaluated again at t.
+// After a boot, or when solovip is put in front of a running database, one server may already be a healthy primary although solovip has not
+// promoted it. This file handles that situation. The primary is left running and its node gets the claim, because promoting a different
+// server would create two primaries or lose writes.
+//
+// services.Always runs the server, and services.Held promotes it. So Held.MayRun is true if this node may have promoted its server.
+//
+// The members share a record of which node last ran the service as the holder (services.succession). That record can "keep out" a node
+// whose data may be outdated, which forbids the node to take the claim.
 
 // RoleSeen is an event that reports the role of a claim's services on this host. It arrives after each check while this node has not
 // promoted them.
@@ -35,8 +38,8 @@ type roles struct {
 	served bool      // some node has run the service as the holder since this node started the claim
 }
 
-// headStart is how long the other nodes leave the claim, after a start, to the node that has a primary or that last ran the service.
-// inHeadStart adds the time for which permissions from before the start may last.
+// headStart is how long a node that has just started leaves the claim to the node that last ran the service, which has the newest data. It
+// is also how long a node that finds a primary running on its own host keeps that primary while it tries to get the claim.
 const headStart = 10 * time.Second
 
 // see notes a role.
@@ -62,7 +65,9 @@ func (r *roles) reconcile(now time.Time) {
 	}
 }
 
-// inHeadStart reports whether a head start that began at an instant still lasts. It ends as soon as any node has held the claim.
+// inHeadStart reports whether the head start that began at the given time still lasts. The head start ends early once some node has run the
+// service as the holder. Twice Timing.Wait is added, because permissions from before the start may have to expire before any node can take
+// the claim. While the head start lasts, s.early has the claim evaluated again at its end.
 func (r *roles) inHeadStart(s claimView, began time.Time) bool {
 	return !r.served && s.early(began.Add(headStart+2*s.n.cfg.Timing.Wait))
 }
@@ -124,8 +129,9 @@ func (r *roles) bars(s claimView) arbiter.Reason {
 	return arbiter.Reason{}
 }
 
-// firstRun explains why this node must not make the very first promotion, or returns the zero Reason if it may. Every peer has to report
-// a standby first, because an unreachable node may have a primary without running solovip.
+// firstRun explains why this node must not make the very first promotion, or returns the zero Reason if it may. A standby is promoted only
+// after every peer has reported that its server is a standby too. A silent peer is not enough: solovip may be stopped on that host while
+// its database is running as the primary.
 func (r *roles) firstRun(s claimView) arbiter.Reason {
 	guard := s.cfg.Stateful.Guard
 	switch {
@@ -142,7 +148,7 @@ func (r *roles) firstRun(s claimView) arbiter.Reason {
 			return wording.PrimaryMayBeElsewhere(name, guard, s.n.cfg.Name).Reason(arbiter.ReasonManual)
 		}
 	}
-	if s.cfg.Stateful.StayOut { // there is no record yet, so only an operator knows which replica has the newest data
+	if s.cfg.Stateful.StayOut { // nodes with old data must stay out, but without a record only an operator knows which those are
 		return wording.NoPrimaryYet(guard).Reason(arbiter.ReasonManual)
 	}
 	return arbiter.Reason{}

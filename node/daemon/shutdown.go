@@ -27,8 +27,8 @@ type shutdown struct {
 
 func (s *shutdown) begin() { s.look, s.end = time.Tick(time.Second), time.Now().Add(stopLimit) }
 
-// goOn returns an error if the stop has taken too long. services says that guarded services are still stopping with permission. The limit
-// then starts anew, and systemd is asked to extend its TimeoutStopSec= as well.
+// goOn returns an error if the stop has taken too long. The caller sets services to true while guarded services are still stopping and the
+// node has permission to hold their VIP. goOn then restarts the time limit, and asks systemd to extend its TimeoutStopSec= as well.
 func (s *shutdown) goOn(services bool, notify func(state string)) error {
 	if services {
 		s.end = time.Now().Add(stopLimit)
@@ -44,12 +44,12 @@ func (s *shutdown) goOn(services bool, notify func(state string)) error {
 // silentStop is how long the loop may hang during a stop before the daemon kills its guarded services. The supervisor has the same limit.
 const silentStop = 2 * time.Second
 
-// watchStop kills the guarded services if the loop hangs during a stop, for example on the disk of the run directory. They could otherwise
-// still be running when the next holder starts its own. The supervisor normally does that, but its death may be the very reason for the
-// stop.
+// watchStop kills the guarded services if the event loop hangs during a stop, for example in a write to the run directory. Without that,
+// the services could still be running when the next holder starts its own. Normally the supervisor kills them when the loop hangs, but the
+// daemon may be stopping precisely because the supervisor has died.
 //
-// The watch begins when the context stopping is cancelled. watchStop returns a copy of opt that counts the heartbeats, which the daemon has
-// to use, and the function that ends the watch.
+// The watch begins when the given context is cancelled, and ends when the returned function is called. The daemon must use the returned
+// Options in place of opt, because their Beat function is how the watch sees the loop's heartbeats.
 func watchStop(stopping context.Context, opt Options) (Options, context.CancelFunc) {
 	const every = 100 * time.Millisecond
 	var beats atomic.Uint64

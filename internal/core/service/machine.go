@@ -26,7 +26,7 @@ type Machine struct {
 	failures    int    // how many times in a row they failed to start, or ended by themselves
 	why         string // the reason of the last failure
 	strays      int    // how often somebody else had started them, such as systemd at boot
-	unseen      string // the guards that were started, but cannot see their services
+	unseen      string // the names of the started services whose crash the driver would not notice
 
 	recheck       bool // a start is due that leaves running services alone, and only brings up missing ones
 	recovering    bool // they have failed after they were healthy, and have not been healthy since
@@ -46,8 +46,8 @@ func (s symptom) hidesState() bool { return s.Sign == Blind || s.Sign == Mute }
 type stepEffect struct {
 	partial      bool      // the step leaves only the guards running that come before the address
 	keepsRunning bool      // the start is under way, and only adds a guard or adopts them
-	abandons     bool      // the stop was ordered because the status command hangs
-	coldSince    time.Time // when the start began, unless it repairs or adopts services that ran
+	abandons     bool      // the stop was ordered because a guard's status command hangs; another node should then take over
+	coldSince    time.Time // when the start began; zero if it is a restart after a failure, only adds a guard, or adopts services
 }
 
 // State returns the state.
@@ -63,7 +63,8 @@ func (m *Machine) Up() bool { return m.state == Running || m.state == Unknown }
 // Serves reports whether the services are up, or are running during a start that only adds a guard or adopts them.
 func (m *Machine) Serves() bool { return m.Up() || m.lastStep.keepsRunning }
 
-// Stoppable reports whether a stop could be verified, as far as that is known.
+// Stoppable reports whether a stop of the services is expected to be verifiable. It is false while the driver cannot tell whether they run
+// (Unknown), and after a stop that could not be verified (Unstopped).
 func (m *Machine) Stoppable() bool { return m.state != Unknown && m.state != Unstopped }
 
 // Partial reports whether the last step left only those services running that start before the VIP is added.
@@ -78,7 +79,7 @@ func (m *Machine) Why() string { return m.why }
 // Strays returns how often somebody else has started the services.
 func (m *Machine) Strays() int { return m.strays }
 
-// Unseen returns the guards that were started, but cannot see their services.
+// Unseen returns the names of the started services whose crash the driver would not notice, because it cannot see whether they run.
 func (m *Machine) Unseen() string { return m.unseen }
 
 // Doubt returns why the last health check failed, if that does not count as a failure of the services yet. Otherwise it returns "".
@@ -109,7 +110,7 @@ func (m *Machine) Recheck(due bool) { m.recheck = due }
 // Rechecks reports whether a start is due that leaves running services alone. See [Machine.Recheck].
 func (m *Machine) Rechecks() bool { return m.recheck }
 
-// Adopt notes that an earlier run has left the services running.
+// Adopt notes that the services are still running from before the daemon was restarted.
 func (m *Machine) Adopt() { m.state = Running }
 
 // Resume returns the start step for adopted services. It makes the driver find the running services, and begin to monitor them.

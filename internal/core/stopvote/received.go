@@ -7,12 +7,15 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// This file is the receiving side of a parting vote. For example, n2 shuts down and leaves its vote, and then the witness shuts down and
-// confirms that vote in its last report (the notice). n1 now keeps its VIPs alone, until the vote expires or one of the two is back.
+// In a cluster of two nodes and a witness, the holder needs the vote of one other member to keep its claims (groups of VIPs and services).
+// So that both other members can be rebooted together, a node that shuts down cleanly leaves a "parting vote", which stays valid for a few
+// minutes. This file is the side that receives the vote.
 //
-// A run is one start of a daemon, and a claim is a group of VIPs and services that move together. A vote "binds" its voter for a time, in
-// which the voter takes nothing itself. This node counts the notice of only one run of the witness, the one that it has "accepted". A vote
-// with Always is configured to need no notice.
+// For example, n2 shuts down and leaves its vote. Then the witness shuts down, and confirms that vote in its last report, the "notice". n1
+// now keeps its VIPs alone, until the vote expires or one of the two is back. When n2 returns, it takes no claim until it knows that n1 can
+// no longer be holding by the vote.
+//
+// A run is one start of a daemon, and is identified by a number.
 
 // receivedVote is a parting vote of the other node. The zero value is none.
 type receivedVote struct {
@@ -29,7 +32,7 @@ type Terms struct {
 	Epoch    uint64
 	Digest   string
 	Changing bool          // a change of the members is under way, so that list may be outdated already
-	Wait     time.Duration // how long a vote has to bind
+	Wait     time.Duration // how long a voter has to refrain from taking the claim after it has voted
 }
 
 // Idle reports whether there is neither a vote nor a notice. The holds argument of the other methods then has no effect.
@@ -38,8 +41,9 @@ func (p *Pair) Idle() bool { return p.vote.run == 0 && p.notice == 0 }
 // inForce reports whether the other node's vote counts now.
 func (p *Pair) inForce(now time.Time, t Terms) bool {
 	v := p.vote
-	// The vote needs the witness's notice, unless it has Always. A witness that is still running tells a returning node that its vote has
-	// ended, which spares that node the wait. If this node used the vote without a notice, both could then hold.
+	// Suppose that n2 returns while the witness is still running. The witness then tells n2 that its vote has ended, so that n2 need not
+	// wait for the expiry. If n1 were using the vote, both nodes could now hold. So the vote counts only after the witness's notice. The
+	// exception is a vote that is configured with Always, which the witness cannot end.
 	confirmed := v.Always || p.notice == v.run
 	// The vote counts only for the list of members under which it was left, because a majority of a different list might include neither
 	// node.
@@ -51,7 +55,8 @@ func (p *Pair) inForce(now time.Time, t Terms) bool {
 // claim, because each new holding gets a higher number, its fencing token. The absent voter would not learn that number, and could use it
 // again after its return.
 func (p *Pair) Covers(now time.Time, voter string, t Terms) bool {
-	// The voter waits only for Bind when it is back. A permission by a slower timing would outlast that.
+	// After its return, the voter assumes that a permission based on its vote lasts for at most Bind. If this node's Wait is longer, the
+	// permission could still be valid when the voter takes the claim.
 	bindsLongEnough := t.Wait <= p.vote.Bind
 	return bindsLongEnough && slices.Contains(p.peers, voter) && p.inForce(now, t)
 }
@@ -106,14 +111,15 @@ func (p *Pair) NoteGrant(now time.Time, member string) {
 	}
 }
 
-// AcceptWitness accepts a new run of the witness. That voids the notice of the old one, because the new run may then end the vote.
+// AcceptWitness switches to the witness's current run after the witness has restarted. This node counts the notice of only one run, the
+// accepted one. Once the new run is accepted, it may tell the other node that its vote has ended, so the old run's notice is dropped here.
 func (p *Pair) AcceptWitness(now time.Time, wait time.Duration, holds bool) {
 	run := p.Witness().Run
 	if run == p.accepted {
 		return
 	}
-	// A holder would lose its claims if it gave up the notice before the restarted witness permits them all. That can take as long as wait,
-	// counted from the witness's first grant.
+	// A holder that relies on the notice would lose its claims if it dropped the notice too soon. The restarted witness may need up to
+	// wait, counted from its first grant, to give permission for all of them. So the holder puts off the switch for that long.
 	needsNotice := p.notice != 0 && holds
 	witnessPermitsAll := !p.witnessBack.IsZero() && now.Sub(p.witnessBack) >= wait
 	if needsNotice && !witnessPermitsAll {
