@@ -79,7 +79,8 @@ func (n *Node) heldUnder(check healthcheck.Check) healthcheck.VIPs {
 
 // checkDone handles the result of a run, and logs when a check fails or recovers.
 func (n *Node) checkDone(now time.Time, ev CheckDone) {
-	// The VIP may have moved since the run began. Following the holders first discards such a result.
+	// If the VIP has moved since the run began, the move may have cut off the request, which must not count against the new holder.
+	// followHolders resets the monitor in that case, so that Awaiting finds none and the result is ignored.
 	n.followHolders(now)
 	m := n.health.Awaiting(ev.Run)
 	var tried *claim
@@ -88,8 +89,9 @@ func (n *Node) checkDone(now time.Time, ev CheckDone) {
 		// m.Claim is set only for a try, so tried stays nil for a check of this node's own service.
 		tried = n.claims[m.Claim]
 	}
-	// m.Of.Own says that this node holds the VIP that was tried.
-	if tried != nil && !m.Of.Own { // a backup's failed try does not count if it has lost contact with the holder
+	// m.Of.Own is false if this node has tried the VIP as a backup. If it has also lost contact with the holder, a failed try does not show
+	// that clients are affected, and judgeTry turns the result into "not asked".
+	if tried != nil && !m.Of.Own {
 		ev.Failure = tried.at(now).judgeTry(m, ev.Failure)
 	}
 	before, after := n.health.Finish(now, ev.Run, ev.Failure)
@@ -101,6 +103,7 @@ func (n *Node) checkDone(now time.Time, ev CheckDone) {
 	}
 	if !after.TriesVIP() {
 		n.agenda.all = true // a finding has changed, so all claims are evaluated again
+		// track recomputes the VRRP priorities, which a failing check can lower (see yieldsByPriority).
 		n.track(now)
 	}
 	target := targetOf(after.Check)

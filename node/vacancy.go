@@ -16,7 +16,9 @@ import (
 
 // vacancy holds the evidence that a claim has lost its holder.
 type vacancy struct {
-	from time.Time // when all peers will have reported for long enough that they do not hold it; zero if one may
+	// from is when the claim begins to count as vacant, which is vacantAfter after all peers were first seen not to hold it. It is zero
+	// while any node may hold the claim, and before the claim has had a holder.
+	from time.Time
 	// dropped is the token with which this node held the claim until its permission expired. It is 0 if that has not happened, or if
 	// another node has held the claim since.
 	dropped arbiter.Token
@@ -26,7 +28,8 @@ type vacancy struct {
 // successor arrives within that time, so other nodes do not compete with the successor.
 const vacantAfter = reportEvery / 2
 
-// watch notes what the other nodes say of a claim.
+// watch updates the evidence from the peers' reports. The wait for vacantAfter runs only while no peer may hold the claim, and this node
+// does not hold it either: it is Idle, or is still Storing the token for a take.
 func (v *vacancy) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	if v.dropped < c.permission.Known() { // a higher token shows that another node has held the claim since
 		v.dropped = 0
@@ -43,9 +46,11 @@ func (v *vacancy) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	}
 }
 
-// hadHolder reports whether some node has held the claim by permission since this node started. Before that, the node waits for VRRP's
-// timer, so that the highest priority wins when several nodes start together. The evidence is that this node has held it (link.settled), or
-// that a peer has said that it holds it or has released it (link.Word).
+// hadHolder reports whether some node has held the claim since this node started. Before that, the node waits for VRRP's timer, so that the
+// highest priority wins when several nodes start together. The evidence is that this node has held the claim (link.settled), or that a peer
+// has said that it holds it or has released it (link.Word).
+//
+// The result is always false in a mode in which a holder needs no permission (keeper.Needed).
 func (c *claim) hadHolder() bool {
 	return c.n.keeper.Needed() && (c.link.settled || !c.link.Word().IsZero())
 }
@@ -56,5 +61,6 @@ func (s claimView) isVacant() bool {
 	if s.vacancy.dropped != 0 {
 		return true
 	}
+	// early reports whether that time is still in the future, and if so has the claim evaluated again then.
 	return !s.vacancy.from.IsZero() && !s.early(s.vacancy.from)
 }

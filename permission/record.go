@@ -25,8 +25,9 @@ func (l *leases) noteOutlasting(now time.Time) {
 	if longest <= own {
 		longest = 0
 	}
-	// Right after a start the records may lack a slow node that still holds. Watched says that this node has followed the witness for so
-	// long that no such holder can be left, and k.quietUntil is the end of its wait for its own earlier votes.
+	// Right after a start, the records at the witness may lack a slow node that still holds, so the stored value may not shrink yet. Two
+	// waits have to be over first. This node must have followed the witness for so long that no unrecorded holder can be left (Watched),
+	// and the votes that this node gave before its restart must have expired (quietUntil).
 	mayShrink := l.Watched(now) && !now.Before(k.quietUntil)
 	stored := k.agreement.NoteOutlast(longest, mayShrink)
 	// A node lengthens its hold only after all others have announced at the witness that they would wait that long. That promise has to
@@ -34,8 +35,8 @@ func (l *leases) noteOutlasting(now time.Time) {
 	l.Outlasts(max(stored, own))
 }
 
-// reconcileMembers compares this node's list of members with the one at the witness, and writes or adopts a list as
-// membership.Agreement.CompareWithWitness directs.
+// reconcileMembers compares this node's list of members with the one at the witness, and acts as membership.Agreement.CompareWithWitness
+// directs. l.Agree schedules a write of a list to the witness, and agreement.Learn adopts a list on this node.
 func (l *leases) reconcileMembers(now time.Time) {
 	k := l.k
 	// known is false until the witness has answered. A version of 0 means that the witness has no list.
@@ -74,6 +75,8 @@ func (l *leases) acknowledge(now time.Time, list arbiter.Members, version int64)
 		epoch = 0 // 0 acknowledges nothing
 	}
 	_, member := list.Member(l.k.set.Name)
+	// From now on, this node's record at the witness shows epoch, and its writes fail if the list there no longer has this version. If this
+	// node is not a member, another machine may have its name, so it leaves alone the claim records that this run has not written.
 	l.GoBy(now, epoch, version, member)
 }
 
@@ -91,8 +94,11 @@ func (l *leases) proposeNext(now time.Time) {
 	}
 }
 
-// use notes that this node has the claim, or is taking it. Until the release, its records at the witness no longer show the claim as free,
-// even if it holds by votes and has no lease.
+// use notes that this node has the claim, or is taking it.
+//
+// A node normally releases any record at the witness that names it as the holder although it has no lease. But a node may also hold by the
+// votes of the other nodes, and releasing the record would then show a held claim as free. lease.Use prevents that until this node releases
+// the claim.
 func (c *Claim) use() {
 	c.busy = true
 	if c.k.lease != nil {

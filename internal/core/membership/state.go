@@ -16,7 +16,7 @@ type State struct {
 	Revision uint64          `json:"revision"` // grows with each change of the fields below
 	Settled  bool            `json:"settled"`  // nobody can act by the previous list any more
 	Members  arbiter.Members `json:"members"`  // the list that the member uses
-	File     arbiter.Members `json:"file"`     // what its configuration said last
+	File     arbiter.Members `json:"file"`     // the list that its configuration file had last time, kept to detect edits
 	// Founding says that the member has started in mode quorum with the list in its file, and that not all members have confirmed that list
 	// yet. It takes no VIP until they have.
 	Founding bool `json:"founding,omitzero"`
@@ -27,18 +27,19 @@ type State struct {
 	// last one that it has accepted a list with.
 	Next     arbiter.Proposal `json:"next,omitzero"`
 	Accepted arbiter.Proposal `json:"accepted,omitzero"`
-	// Dropped has the members that were removed, until they are heard to know it. They remain in the mesh: when one
-	// of them returns, it has to learn that the list is another one, or it would hold by the old one.
+	// Dropped has the removed members that may not know of their removal yet. They remain in the mesh so that they can be told. Otherwise a
+	// node that was removed while it was off could come back, and hold VIPs by the old list.
 	Dropped []arbiter.Member `json:"dropped,omitempty"`
 	// Apart has the nodes that took part in another cluster when they were last heard, and have not been heard in this one since. Such a
 	// node may hold the same VIPs there, so in mode lease this node takes none until that node has come to this cluster, or an operator
 	// confirms that it is off.
 	Apart []string `json:"apart,omitempty"`
-	// Unmoved has the nodes that may still use the former witness: they have no record at the present one yet. A lease here would not
-	// exclude theirs, so this node takes nothing by a lease while any is listed.
+	// Unmoved is used after the cluster has moved to another witness. It has the nodes that have no record at the new witness yet, and so
+	// may still hold a lease at the old one. The two witnesses could grant the same VIP, so this node takes nothing by a lease while any
+	// node is listed.
 	Unmoved []string `json:"unmoved,omitempty"`
-	// Bucket is set once both nodes of a pair were seen to use the same object in an object store as their third voter. It names that
-	// object and the list of members.
+	// Bucket is for a pair of nodes whose third voter is an object in an object store. If the nodes used different objects, each would get
+	// a vote from its own. So Bucket is set only once both were seen to use the same object. It names that object and the list of members.
 	Bucket string `json:"bucket,omitempty"`
 }
 

@@ -10,10 +10,11 @@ import (
 // rebooted too. After its return, the node takes no VIP until it knows that the vote has ended, because the peer may still be holding by
 // it. This file answers that node's questions: is such a vote possible, would it help the peer, and has it ended?
 //
-// Suppose that n2 leaves a vote, and comes back while n1 is unreachable. To spare n2 a wait of minutes, the witness can tell it that the
-// vote has ended. n1 would not hear that, so both nodes could hold if n1 were using the vote. Therefore n1 may use it only after the
-// witness has confirmed it in the last report before its own shutdown, the "notice". A witness either ends a vote or confirms it, and never
-// does both (see pair.go).
+// Suppose that n2 leaves a vote to n1, and comes back while n1 is unreachable. To spare n2 a wait of minutes, the witness can tell n2 that
+// the vote has ended. n1 would not hear that, so both nodes could hold if n1 were using the vote.
+//
+// Therefore n1 may use the vote only after the witness has confirmed it. The witness does so when it shuts down too, in its last report,
+// which is called the "notice". A witness either ends a vote or confirms it, and never does both (see pair.go).
 //
 // With `parting_vote always` (vote.Always), the vote needs no notice. In return the witness cannot end it, so n2 has to wait until n1
 // answers or the vote expires.
@@ -21,8 +22,8 @@ import (
 // A run is one start of a daemon. A report's Run is the number of its sender's run, or 0 if the sender takes no part in parting votes, for
 // example because it has an older release.
 
-// Allows reports whether a parting vote of this member could ever count. The member has to be one of two nodes, in a mode that has votes.
-// Unless the vote needs no notice, there also has to be exactly one witness to send it.
+// Allows reports whether a parting vote of this member could ever count. The member has to be one of two nodes, in a mode in which members
+// vote for the holder (self.Votes). If the vote needs a notice, there also has to be exactly one witness to send it.
 func (p *Pair) Allows(vote arbiter.PartingVote) bool {
 	confirmable := vote.Always || len(p.witnesses) == 1
 	return p.self.Votes && p.hasPeer() && confirmable
@@ -40,8 +41,9 @@ func (p *Pair) Helps(vote arbiter.PartingVote, peerReachable, witnessReachable b
 	return peerGetsIt && (vote.Always || noticePossible)
 }
 
-// Ended reports whether the peer or the witness has confirmed that g, the vote of this node's earlier run, no longer counts. A member
-// confirms that by listing this node's current run in its reports.
+// Ended reports whether g, the vote of this node's earlier run, no longer counts. Each report lists the newest run of each node that its
+// sender has heard of, and runOf reads that list. If the peer or the witness lists this node's current run, that member knows that this
+// node is back, and so can end the vote.
 //
 // remaining is how much longer the peer may still hold by a permission that it has already got from the vote. Such a permission lasts for
 // at most g.Bind.
@@ -52,7 +54,7 @@ func (p *Pair) Ended(g Given) (remaining time.Duration, ended bool) {
 		switch {
 		case peer.Run == 0: // the peer takes no part in parting votes now, but its previous run may have used this one
 			return g.Bind, true
-		case released && peer.Run == g.To.Start: // To.Start is the run that got the vote, which knows that nothing rests on it any more
+		case released && peer.Run == g.To.Start: // the peer's run that got the vote (To.Start) says that no permission depends on it
 			return 0, true
 		case released: // the peer may have restarted, and cannot know what an earlier run got from the vote
 			return g.Bind, true

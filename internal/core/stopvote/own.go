@@ -7,9 +7,10 @@ import (
 	"github.com/solovip/solovip/witness"
 )
 
-// This file is the side of a parting vote that leaves it. A node that shuts down cleanly gives its peer a vote that needs no renewal for a
-// limited time, so that the peer keeps its VIPs even if the witness is rebooted too. A run is one start of the daemon, and a vote is "out"
-// while the peer's permission may still depend on it. A claim is a group of VIPs and services that move together.
+// A node that shuts down cleanly gives its peer a "parting vote", which needs no renewal for a limited time, so that the peer keeps its
+// VIPs even if the witness is rebooted too. This file has the state of the node that gives the vote.
+//
+// A run is one start of the daemon. A vote is "out" while the peer's permission to hold its VIPs may still depend on it.
 
 // MaxDelay is how late a message can arrive: the mesh accepts no older packet.
 const MaxDelay = 2 * time.Second
@@ -62,7 +63,9 @@ func (o *OwnVote) Start(started time.Time) {
 	o.freeAt = started.Add(witness.WaitFor(o.earlier.For+o.earlier.Bind, MaxDelay))
 }
 
-// MayHaveLost reports whether a new disk may have lost a vote that still counts. usual is the vote that this node would leave.
+// MayHaveLost reports whether this node has to assume that a vote is out, although its disk shows none. If the disk is new, an earlier run
+// may have left a vote whose record was lost. That vote is assumed to equal usual, the vote that this node would leave now. It has expired
+// once this daemon has been running (uptime) for usual.For.
 func (o *OwnVote) MayHaveLost(usual arbiter.PartingVote, uptime time.Duration) bool {
 	return o.diskLost && usual.For > 0 && uptime < usual.For
 }
@@ -75,7 +78,8 @@ func (o *OwnVote) EndBy(at time.Time) {
 	}
 }
 
-// Forget drops the vote of an earlier run, because it has ended or a longer wait covers it.
+// Forget drops the vote of an earlier run. It is called when that vote has ended, or when this node begins to wait for the end of a
+// "lasting" vote (see shutdown.go), because that wait covers the parting vote too.
 func (o *OwnVote) Forget() {
 	o.earlier = Given{}
 	o.freeAt = time.Time{}

@@ -100,16 +100,17 @@ func (s *claimStory) end(e status.Event) status.Event {
 	return e
 }
 
-// isNews reports whether another member's observation of a take adds anything. It does not if it only repeats the known holder, or names an
-// IP address that may be that holder's.
+// isNews reports whether another member's observation of a take adds anything to what is known about the holder.
 func (s *claimStory) isNews(e *Entry) bool {
 	if s.heldBy(e.Member) {
-		// The same node may have lost the claim and taken it again. That is believed only if its daemon did not run on, because it would
-		// otherwise have recorded the take itself.
+		// The observer names the known holder, which may have lost the claim and taken it again. A running daemon would have recorded that
+		// take itself, so the observer is believed only if there is no sign that the holder's daemon was running.
 		tookAgain := e.Former == e.Member && e.GapMS > 0 && e.Time.Sub(s.holding.Time) > together
 		// outlived reports whether the member's daemon was running at that time, and went on writing entries afterwards.
 		return tookAgain && !s.runs.outlived(e.Member, e.Time)
 	}
+	// An observer that knows a holder only from its VRRP adverts names it by its IP address. If the current holder has recorded its own
+	// take, the address probably belongs to that holder. The exception is when that holder is itself the observer, and so saw another node.
 	mayBeHolder := isAddress(e.Member) && s.holderTells() && !s.heldBy(e.By)
 	return !mayBeHolder
 }
@@ -225,11 +226,14 @@ func (s *claimStory) remove(e *Entry) {
 	s.tell(e.Event)
 }
 
-// ownService handles what a holder says of its service.
+// ownService handles an entry in which a holder says that its service fails or serves. If no holder is known, the author is taken to be the
+// holder, because a daemon that inherits the claim in an upgrade records no take.
 func (s *claimStory) ownService(e *Entry) {
-	if s.holding == nil || s.heldBy(e.Member) { // a holder has no entry for its take if it inherited the claim in an upgrade
-		// EarlierMS is how long before this entry the check first failed. The outage is dated back by that much.
-		if s.holding != nil { // the check may have failed before the take, or during the last outage
+	if s.holding == nil || s.heldBy(e.Member) {
+		// The outage is dated back by EarlierMS, to when the check first failed. But the check may have been failing before the holder's
+		// previous entry (s.holding), such as its take or its last recovery. That time is already accounted for, so the outage is dated
+		// back no further than that entry.
+		if s.holding != nil {
 			e.EarlierMS = min(e.EarlierMS, e.Time.Sub(s.holding.Time).Milliseconds())
 		}
 		s.holding = e
@@ -271,6 +275,7 @@ func (s *claimStory) service(e *Entry, serves bool) {
 // is dropped. If a backup finds that the VIP does not answer, the problem is the only sign that n1 does not serve. It is then shown as the
 // beginning of an outage, and its end as the end of that outage.
 func (s *claimStory) problem(e *Entry, near []*Entry) {
+	// ofService is true if the author reports trouble on its own host with a service, a check or a VRRP instance.
 	ofService := slices.Contains([]health.Kind{health.Service, health.CheckFails, health.Check, health.Fault}, e.Kind) && e.firstHand()
 	counterpart := status.Fails
 	if e.What == status.ProblemEnded {

@@ -64,25 +64,29 @@ func (t *Table) Unconfigure(claim string) {
 	t.cached = false
 }
 
-// Learn notes the token of a holding that was heard of; 0 is none.
+// Learn raises the claim's known token to one that this member has heard of. A token of 0 is ignored. Each call can raise the known token
+// only by a limited step (Token.Bounded), so that one corrupt token cannot use up the whole range.
 func (t *Table) Learn(claim string, token arbiter.Token) {
 	if token == 0 {
 		return
 	}
 	r := t.Of(claim)
-	r.known = max(r.known, token.Bounded(r.known)) // without the bound one corrupt token could use up the whole range
+	r.known = max(r.known, token.Bounded(r.known))
 	if !r.configured {
 		t.unconfigured = max(t.unconfigured, r.known)
 	}
 }
 
-// SawHolder notes that another node holds the claim with the token, or has held it; 0 is none.
+// SawHolder notes that another node holds the claim with the token, or has held it. A token of 0 is ignored.
+//
+// A holder with a lower token than the one noted here counts as superseded, and may be refused a renewal. A corrupt, huge token would thus
+// supersede every real holder. So the noted token is capped at the known token, which Learn raises only in limited steps.
 func (t *Table) SawHolder(claim string, token arbiter.Token) {
 	if token == 0 {
 		return
 	}
 	r := t.Of(claim)
-	r.Hold(min(token, r.known)) // Learn has capped an implausibly high token, which would otherwise outrank every real holder
+	r.Hold(min(token, r.known))
 }
 
 // HighestUnconfigured returns the highest token of the claims that are not configured here. A new holding has to exceed it: one of
