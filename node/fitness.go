@@ -42,9 +42,9 @@ func (s claimView) unfit() arbiter.Reason {
 		return why
 	}
 	always := &s.services.Always
-	// This backup is "blind" if it cannot tell whether the holder-only services are running here, so that a start would probably fail. That
-	// is excused for a database that runs on every node and is promoted on the holder (Roles), because it may be unable to answer only
-	// while it is recovering.
+	// A backup is "blind" if its query for the state of the holder-only services fails, so that a start would probably fail too. The
+	// exception is a database that runs on every node and is promoted on the holder (Roles). Such a database may fail the query merely
+	// because it is still recovering.
 	blind := s.isBlind() && !s.cfg.Stateful.Roles
 	switch {
 	case blind && s.others() != readiness.Nobody:
@@ -68,9 +68,9 @@ func (s claimView) failsAlways() bool {
 // alwaysSteadyAt returns the earliest time at which the claim may move back to this node after its `run_on always` services have failed. By
 // then they will have run for long enough to count as repaired. It returns the zero time if they have nothing to prove.
 func (s claimView) alwaysSteadyAt() time.Time {
-	// If all services run on every node, then a node on which they failed during its last holding ("unproven") can show as a backup that
-	// they are repaired, by running them steadily. cfg.Guarded says that some services run only on the holder, and cfg.GuardedAlways that
-	// some run on every node.
+	// A node is "unproven" if the services failed when it last held the claim. It can prove the repair as a backup, by running them
+	// steadily, but only if it runs all of them there. That requires services that run on every node (GuardedAlways), and none that run
+	// only on the holder (Guarded).
 	beingProven := !s.cfg.Guarded && s.cfg.GuardedAlways && s.unproven()
 	if beingProven || s.failsAlways() {
 		return s.services.Always.SteadyAt()
@@ -83,10 +83,11 @@ func (s claimView) others() readiness.Offer {
 	if !s.n.cfg.Mode.Consults() {
 		return readiness.Serving
 	}
-	// The argument says whether this node has the claim: it has not while it is a backup (Idle), or has only just begun a take (Storing).
-	// That decides how a peer counts that failed when it last held the claim. For a failing holder it counts as one that would serve,
-	// because it may have been repaired. For a backup it does not, or two backups that have both failed would each leave the claim to the
-	// other.
+	// A peer that failed when it last held the claim may have been repaired since. A failing holder therefore counts on that peer to serve.
+	// A backup must not, or two backups that have both failed would each leave the claim to the other.
+	//
+	// So Offer has to know whether this node has the claim. A node that has only just begun a take (Storing) still counts as a backup
+	// (Idle).
 	return s.comparedPeers().Offer(!s.is(Idle, Storing))
 }
 
@@ -102,8 +103,8 @@ func (s claimView) comparedPeers() readiness.Ranking {
 	return readiness.Rank(peers)
 }
 
-// lastResort reports whether this backup would still take the claim if no other node could, although barred says why it may not take it
-// now. The peers then count on this node for a failover.
+// lastResort reports whether this backup, which may not take the claim now for the reason barred, would take it after all if no other node
+// could. If so, the peers still count on this node for a failover.
 func (s claimView) lastResort(barred arbiter.Reason) bool {
 	if barred.Code == "" || !s.is(Idle) {
 		return false
@@ -113,11 +114,11 @@ func (s claimView) lastResort(barred arbiter.Reason) bool {
 		// there are none.
 		return s.unfit().Code != "" && s.hindrance().Code == ""
 	}
-	// This node is fenced: it was forced to give the claim up, and is banned from it. A ban with an end time is only a precaution, and ends
-	// early if no other node takes the claim, provided that the release has finished. A ban without one needs an operator. And even without
-	// the ban, the node would not take the claim while its data may be outdated (keepsOut) or an operator has paused its services.
+	// This node is fenced: it was forced to give the claim up, and is banned from it. A ban without an end time needs an operator. A ban
+	// with one is only a precaution: once the release has finished (Done), the ban ends early if no other node takes the claim.
 	fenced := s.n.fencings.open[s.cfg.Name]
 	timed := fenced.record.Result == fencing.Done && !fenced.ban.Until.IsZero()
+	// Even without the ban, this node would take nothing while its data may be outdated (keepsOut) or an operator has paused its services.
 	return timed && !s.services.succession.keepsOut() && !s.services.Paused(s.now)
 }
 

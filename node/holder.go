@@ -73,14 +73,18 @@ func (s claimView) knownHolder() (seen holderSign) {
 	return holderSign{holder, s.permission.Known(), m.MasterHeard(), byAdvert}
 }
 
-// confirm reports whether the evidence is strong enough to enter a holder in the history. A node's own word is the most reliable. Adverts
-// and records can outlive a holding: after n1 has died, the witness still names it, and the history must not show that as n1's return. So
-// they count only if they are not older than what is known of the last holder, and a record only once it has been seen to be renewed.
+// confirm reports whether the evidence is strong enough to enter a holder in the history. A node's own word is the most reliable, because
+// adverts and records can outlive a holding. After n1 has died, the witness's record still names n1, and the history must not show that as
+// n1's return.
+//
+// So an advert or a record is ignored if it is older than the latest evidence of the last holder. A record must also prove that its holder
+// is alive: this node has to see the record twice, with a renewal in between.
 //
 // The tenure t is what the history remembers of the last holder. t.gone is since when nobody has held the claim, and is zero while that
 // holder still has it.
 func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
-	// t.let says that the last holder released the claim itself, and t.noted is when this node noticed that.
+	// The evidence is outdated if it names the last holder, that holder has released the claim itself (t.let), and the evidence is from
+	// before this node noticed the release (t.noted).
 	releasedSince := seen.name == t.holder && t.let && !seen.sign.After(t.noted)
 	switch {
 	case seen.name == "":
@@ -89,14 +93,15 @@ func (t *tenure) confirm(c *claim, seen holderSign) (confirmed bool) {
 		return true
 	case seen.by == byItself:
 		return t.gone.IsZero() || !c.stillPrepares(seen.name) // an outage ends only once the new holder has added the VIPs
-	// t.sign is the latest evidence of the last holder. A record or an advert from before that, or from before its release, is outdated.
+	// seen.sign is the time of this record or advert, and t.sign is the time of the latest evidence of the last holder.
 	case seen.sign.Before(t.sign), releasedSince:
 		return false
 	case seen.by == byAdvert:
 		return true
 	}
-	// What remains is a record at the witness or in the bucket. t.record is that record as this node first saw it. If the time of its last
-	// renewal (sign) has advanced since, its holder is alive.
+	// What remains is a record at the witness or in the bucket, whose sign is the time of its last renewal. t.record keeps the first
+	// sighting of the record, so that a later call can see that it has been renewed. A different record, or a long gap since that sighting,
+	// starts the comparison afresh.
 	sameRecord := t.record.name == seen.name && t.record.token == seen.token
 	interrupted := seen.sign.Sub(t.record.sign) > 2*c.n.cfg.Timing.Wait // t.record is too old to compare with
 	if !sameRecord || interrupted {

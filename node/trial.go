@@ -43,7 +43,8 @@ func (c *claim) usualLimit() time.Duration {
 	return c.damping.UsualLimit(elsewhere)
 }
 
-// startLimit returns the time limit for the current start. It is longer than usualLimit once the services have failed on every node.
+// startLimit returns the time limit for the current start, which is normally usualLimit. If the services have failed on every node, they
+// may only have become slow, and another move would throw the progress of this start away. So the limit grows then.
 func (s claimView) startLimit() time.Duration {
 	// If no service runs only on the holder, a backup shows beforehand whether its services work, so the limit never grows.
 	if !s.cfg.Guarded {
@@ -62,7 +63,8 @@ func (s claimView) trialEnds() time.Time {
 	return since.Add(s.startLimit())
 }
 
-// watchServices tells the claim's damping.Record which node is the holder, and whether the guarded services run there.
+// watchServices tells the claim's damping.Record which node is the holder, and whether the guarded services run there. It also lets the
+// Record see which of the peers that were offered the claim have since tried the services and failed.
 func (s claimView) watchServices() {
 	holder := s.n.cfg.Name
 	if !s.is(Held) {
@@ -73,8 +75,9 @@ func (s claimView) watchServices() {
 	s.damping.WatchPeers(s.comparedPeers)
 }
 
-// restartIsTrial reports whether a restart should get the time limit of a trial instead of the much shorter one for restarts. That is so
-// if the services have already failed on every node that could take over, because a quick move would probably not help.
+// restartIsTrial reports whether a restart should get the time limit of a trial. Normally, services that were healthy and have failed get
+// only a short time to restart, because a backup can take over. If they have already failed on every node that could take over, a quick
+// move would probably not help, so the longer limit applies.
 func (s claimView) restartIsTrial() bool {
 	hasNotFailed := func(n readiness.Node) bool {
 		// The node would take the claim, knows of nothing that would keep it from serving anybody, and did not fail when it last held.
@@ -83,7 +86,7 @@ func (s claimView) restartIsTrial() bool {
 	return s.usualLimit() > 0 && !slices.ContainsFunc(s.comparedPeers().Nodes, hasNotFailed)
 }
 
-// restartWithin is how long clients may have waited for a holder's services if a start that fails is still to be repeated there.
+// restartWithin limits the restarts after a failed start: once clients have waited this long for the services, the holder tries no more.
 const restartWithin = 5 * time.Second
 
 // tooLateToRestart reports whether a failure of the current start should use up the remaining restarts. Each restart gets a whole time

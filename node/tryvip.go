@@ -19,10 +19,12 @@ import (
 // faults that a local check misses, such as a server that does not listen on the VIP. A claim is a group of VIPs and services that move
 // together, and a holding is one period in which one node has it.
 //
-// A failed try on a backup moves nothing by itself, because the fault may be the backup's own. The holder tries its own VIP too, but that
-// request never crosses the network, so a backup that gets an answer "contradicts" the holder's failure. The VIP moves only if it answers
-// neither its holder nor any backup. It then goes to one healthy node after the other until it answers, but to each only once per outage,
-// so that it does not circle forever.
+// A backup's failed try moves nothing by itself, because the fault may be the backup's own. The holder tries its own VIP too, but that
+// request never crosses the network. So if the holder's try fails and a backup's succeeds, the backup is believed: it "contradicts" the
+// holder.
+//
+// A VIP is "silent" if it answers neither its holder nor any backup, and only then does the claim move. It goes from one healthy node to
+// the next until the VIP answers. Each node gets one attempt per outage, so that the claim does not circle forever.
 //
 // A monitor m holds the state of one check. m.Of is the holding that it tests, and m.Of.Own says that this node is the holder.
 //
@@ -113,8 +115,8 @@ func (s claimView) heardOnLink(m *healthcheck.Monitor) time.Time {
 		return time.Time{}
 	case s.isAdjacent(m):
 		return holder.direct // the last message that no other member has relayed
-	// The mesh does not reach the holder on this link now, but did when the VIP last answered (m.Adjacent). So the link may be cut. Adverts
-	// would not disprove that, because they still arrive if only the other direction is cut.
+	// When the VIP last answered, the mesh reached the holder on this link (m.Adjacent). It no longer does, so the link may be cut. Adverts
+	// are no evidence here: if only the direction towards the holder is cut, they still arrive while every try fails.
 	case m.Adjacent:
 		return time.Time{}
 	// Neither the mesh nor the claim's adverts use this link, so the holder's last report has to do, whichever way it came.
@@ -153,9 +155,12 @@ func (c *claim) tryDone(now time.Time, m *healthcheck.Monitor, before healthchec
 	c.n.agenda.all = c.n.agenda.all || trial != c.damping.Trial()
 }
 
-// noteAnswerElsewhere records that a VIP on another holder has answered this backup. Once all VIPs of the claim answer, the outage is over,
-// and this node may get the claim in the next one even if a VIP was silent here before. If one VIP were enough, two nodes on each of which
-// a different VIP is silent would swap the claim forever.
+// noteAnswerElsewhere records that a VIP on another holder has answered this backup. If a VIP was silent when this node held the claim,
+// this node has used up its attempt for that outage. Once all VIPs of the claim answer, the outage is over, and AllowVIPTry gives this node
+// a new attempt for the next outage.
+//
+// One answering VIP is not enough. If VIP A is silent on n1 and VIP B on n2, one always answers, and the two nodes would swap the claim
+// forever.
 func (c *claim) noteAnswerElsewhere(answered *healthcheck.Monitor) {
 	c.damping.VIPAnswers(nameOfTry(answered.Check))
 	mayBeSilent := func(check healthcheck.Check) bool {

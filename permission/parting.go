@@ -18,10 +18,13 @@ import (
 // left, and drop its VIPs. So a node that shuts down cleanly leaves a "parting vote", with which its peer can keep its claims for a limited
 // time. A claim is a resource group: VIPs and services that move together.
 //
-// The price is that the node takes no claim after its restart until the vote has ended, because the peer may still hold by it. A running
-// witness can end that wait early, without the peer's knowledge. So the peer may use the vote only after the "notice", which is the
-// witness's last report before its own shutdown. A vote that is configured with Always needs no notice, and in return the witness cannot
-// end it.
+// The price is that the node takes no claim after its restart until the vote has ended, because the peer may still hold by it. To shorten
+// that wait, the witness can tell the node that the vote has ended. The peer may not hear that, so both nodes could hold if the peer were
+// already using the vote.
+//
+// Therefore the peer may use the vote only after the witness has confirmed it in the "notice", the last report before the witness's own
+// shutdown. The witness either confirms a vote or ends it, and never does both. A vote that is configured with Always needs no notice, and
+// in return the witness cannot end it.
 //
 // A vote counts for the time For, and each permission that the peer gets from it lasts for at most Bind. The vote is "out" while a
 // permission may still depend on it.
@@ -109,8 +112,9 @@ func (k *Keeper) updatePair(now time.Time) {
 	holds := k.holdsBesideVote()
 	// k.starts has each node's latest run according to the witness. It can show the peer's return before any of its reports arrive.
 	k.pair.ExpireVote(now, k.terms(), holds, k.starts[k.pair.Peer().From.Name])
-	// A holder keeps relying on the notice until the restarted witness has had time to permit all its claims. That time counts from the
-	// witness's first grant, and any answer from its etcd counts as one, because leases can be had from then on.
+	// When the witness is back from a restart, AcceptWitness drops its old notice. A holder puts that off until the witness has had time to
+	// permit all its claims, counted from the witness's first grant. Leases are available as soon as the witness's etcd answers, so any
+	// recent answer (not Silent) is noted as a grant.
 	if !k.Silent(now) {
 		k.pair.NoteGrant(now, k.pair.Witness().From.Name)
 	}
@@ -148,7 +152,8 @@ func (k *Keeper) leavePartingVote(now time.Time) {
 	if !k.pair.Helps(vote, peerReachable, witnessReachable) {
 		return
 	}
-	// Leave fails if an earlier vote is still out with a different machine, because the disk has room for only one vote.
+	// The disk has room for only one vote. So Leave fails if an earlier vote is still out and was given to a former peer: the next run
+	// would no longer wait for that machine.
 	given, ok := k.ownVote.Leave(now, vote, peer)
 	if ok {
 		k.storePartingVote(given)
@@ -232,9 +237,10 @@ func (k *Keeper) waiveOwnVote(now time.Time) string {
 	return peer
 }
 
-// ownVoteBar returns the reason why the vote of an earlier run keeps this node from taking any claim, or the zero Reason if it does not. If
-// the configuration has been switched to a mode without permissions since, it returns none: Keeper.Exclusion already forbids a node to hold
-// in a different mode than the agreed one.
+// ownVoteBar returns the reason why the vote of an earlier run keeps this node from taking any claim, or the zero Reason if it does not.
+//
+// The vote bars nothing if this node has since been switched to a mode that needs no permission (Needed is false). That is safe because
+// Keeper.Exclusion already keeps such a node from holding while the members have agreed on a different mode.
 func (k *Keeper) ownVoteBar(now time.Time) arbiter.Reason {
 	if !k.ownVote.Blocks(now) || !k.Needed() {
 		return arbiter.Reason{}

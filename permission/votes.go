@@ -163,7 +163,8 @@ func nodesAhead(w grant.Wish) int {
 	return w.Before
 }
 
-// Turn returns when this node may ask for the claim, or ask again. It returns the zero time if that has not been decided yet.
+// Turn returns when this node may ask for the claim, or ask again. It returns the zero time if that has not been decided yet. If a member
+// has refused the open round because it has voted for another node, Turn returns when that vote expires.
 func (c *Claim) Turn() time.Time {
 	v := c.votes
 	awaitsBoundVoter := v != nil && v.ballot.Running() && !v.boundTo.IsZero()
@@ -221,19 +222,22 @@ func (v *votes) ask(now time.Time, token arbiter.Token, priority uint8) {
 	v.asking = v.c.has
 	for _, name := range v.ballot.Voters() {
 		// A node that has shut down cannot answer, but may have left one of two kinds of vote. The first is the "lasting vote", which a
-		// node leaves if the witness is unreachable, and which counts until the witness is back. It may even begin a holding, although the
-		// absent node cannot store the new token. After its return that node takes nothing until it has heard from every other node,
-		// directly or through the witness, and so it learns the token in time.
+		// node leaves if the witness is unreachable, and which counts until the witness is back.
+		//
+		// A lasting vote may begin a new holding, although the absent voter cannot store the new token. That is safe because the returning
+		// voter takes nothing until it has heard from every other node, directly or through the witness, and so learns the token first.
 		if k.PromiseLeft(now, name) {
 			v.ballot.Grant(name)
 			continue
 		}
 		// The second kind is the "parting vote", which a node of a pair can leave at any other clean shutdown. It may only renew a holding
-		// (busy). The node that left it waits only for a limited time after its return, and may then take the claim without having heard
-		// from this one. If a holding had begun in the meantime, that node could use the same token again. Covers reports whether such a
-		// vote is valid now, given this node's list of members and its timing (terms).
+		// (busy), because the returning voter waits only for a limited time. Suppose that n1 began a holding with token 8 while n2 was off.
+		// After its wait, n2 could take the claim without having heard from n1, and use token 8 again.
+		//
+		// Covers reports whether a parting vote is valid now, given this node's list of members and its timing (terms).
 		if v.c.busy && k.pair.Covers(now, name, k.terms()) {
-			// Rely keeps this node from telling the voter that its vote has ended for as long as this round's permission may last.
+			// A returning voter stops waiting when this node tells it that its vote has ended. Rely holds that message back until the
+			// permission from this round has expired.
 			k.pair.Rely(now)
 			v.ballot.Grant(name) // the request is still sent, because the node may be back
 		}
@@ -243,7 +247,8 @@ func (v *votes) ask(now time.Time, token arbiter.Token, priority uint8) {
 	v.count()
 }
 
-// count records which addresses and services the permission covers, once any open round has been won.
+// count records that the permission covers the addresses and services that were asked for, once enough members have voted. The votes may be
+// those of the current round, or late ones for an earlier round that asked for the same.
 func (v *votes) count() {
 	if v.ballot.wonAny() {
 		v.c.covered = v.asking
@@ -340,10 +345,12 @@ func (v *votes) withdraw() {
 	}
 }
 
-// Take returns the proposed token if this node has won the round, and the token is higher than any that the voters knew. If it is too low,
-// Take asks again at once with a higher one and returns 0. There is no need to wait for a turn, as the members have already voted. The
-// second result only tells the caller not to ask any further source of permission, and is always true because the votes are the last one.
-// It is the token that shows success: with 0, the caller has to try again later.
+// Take returns the proposed token if this node has won the round and the token is higher than any that the voters knew. Otherwise it
+// returns 0, and the caller has to try again later. If the token was too low or the round is overdue, Take also opens a new round at once,
+// without waiting for a turn.
+//
+// The second result does not mean success. It tells the caller not to ask any further source of permission, and is always true because the
+// votes are the last source.
 func (v *votes) Take(now time.Time, w grant.Wish, _ arbiter.Token) (arbiter.Token, bool) {
 	above := v.c.Highest() < v.bid // otherwise an earlier holding may have had the same token
 	if above && v.ballot.Won() {

@@ -6,15 +6,17 @@ import (
 	"github.com/solovip/solovip/arbiter"
 )
 
-// Record is what this member knows about the fencing tokens of one claim. A token is a number that grows with each new holder, so that
-// storage can reject writes from an earlier one. Each field has the highest token of its kind. A claim is a group of VIPs and services that
-// move together, a holding is one period in which one node has it, and a run is one start of the daemon.
+// Record is what this member knows about the fencing tokens of one claim, which is a group of VIPs and services that move together. Each
+// holding (one period in which one node has the claim) gets a higher token than the last, so that storage can reject writes from an earlier
+// holder.
+//
+// Each token field is the highest token that fits its comment. A run is one start of the daemon.
 type Record struct {
 	known    arbiter.Token // of any holding that was heard of, or from the disk
 	reserved arbiter.Token // may be in use without this member knowing: it was in a request for votes, or was skipped
 	held     arbiter.Token // seen in use by a holder during this run; a token on disk may only be from a failed attempt
 	spent    arbiter.Token // of a holding of this node that has ended
-	writing  arbiter.Token // given to the disk since the last failure
+	writing  arbiter.Token // whose write to disk has begun; a failed write resets it to 0
 	stored   arbiter.Token // on disk
 
 	configured bool                     // this member has the claim at present
@@ -58,10 +60,10 @@ func (r *Record) HasSuccessor() bool { return r.known > r.spent }
 // earlier holding. leased says that the witness has granted the token.
 func (r *Record) Outdated(token arbiter.Token, leased bool) bool {
 	if token <= r.spent {
-		return true // a take from an earlier holding was granted late
+		return true // a late grant: this node has already ended a holding with this token or a higher one
 	}
 	if leased {
-		return token < r.Highest() // the witness's answer has made this very token known, so an equal one is no other holding
+		return token < r.Highest() // equal is fine: the witness's grant has itself raised Highest to this token
 	}
 	return token <= r.Highest()
 }
@@ -85,7 +87,7 @@ func (r *Record) Written(token arbiter.Token) { r.stored = max(r.stored, token) 
 // WriteFailed forgets the writes that were begun, so that they are due again.
 func (r *Record) WriteFailed() { r.writing = 0 }
 
-// Unwritten reports whether this run has yet to give the known token to the disk. An earlier run may have stored it.
+// Unwritten reports whether this run has yet to begin writing the known token to disk. An earlier run may have stored it.
 func (r *Record) Unwritten() bool { return r.known > r.writing }
 
 // Volatile reports whether a restart would forget the known token: it is neither on disk nor on its way there.
