@@ -16,8 +16,8 @@ import (
 // harmlessStall returns how long the loop may stall before the daemon has to be killed, or 0 to keep the guardian's own limit.
 //
 // A stall is harmless until a backup may take over, because only then do the addresses and routes have to be gone. That is the shortest
-// Patience of all claims (groups of VIPs), which is the time that backups wait for an advert. The longer limit applies only in mode vrrp,
-// without a hardware watchdog, and without services that solovip starts and stops (Guards and Always).
+// Patience of all claims (groups of VIPs), which is the least time that the backups would still wait for an advert. The longer limit
+// applies only in mode vrrp, without a hardware watchdog, and without services that solovip starts and stops (Guards and Always).
 func harmlessStall(s *settings.Settings) (stall time.Duration) {
 	if s.Node.Mode != arbiter.ModeVRRP || s.Config.Fencing.Watchdog.Mode != config.WatchdogOff {
 		return 0

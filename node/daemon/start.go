@@ -181,8 +181,8 @@ func (d *daemon) finishJoin(commands *operator.Commands) {
 func (d *daemon) start(socket net.Listener) {
 	// After a live upgrade, Resume keeps the notify scripts from running again for states that the previous process has reported.
 	d.notifier.Resume(d.recovery.Left != nil)
-	// Claims with errors in their configuration are left out. Their services are kept stopped here, because another node may be running
-	// them. A reload ends that by calling d.leftOut.
+	// Claims with errors in their configuration are left out. Those of their services that may run only on the holder are kept stopped
+	// here, because another node may be running them. A reload ends that by calling d.leftOut.
 	d.leftOut = sync.OnceFunc(d.guards.KeepStopped(d.claims.Settings().LeftOut()))
 	commands := operator.New(d.bg, d.guards.Stoppable)
 	commands.History = d.records.Shared

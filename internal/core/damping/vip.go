@@ -14,8 +14,8 @@ import (
 // SilentVIP is how long a VIP has to answer nobody before it moves. Many servers need seconds to notice a new address.
 const SilentVIP = 10 * time.Second
 
-// WatchVIPs records how the VIPs answer while this node holds them. results has one mark for each VIP: Passes if the VIP answers, Down if
-// it is silent, or Unsettled if that is not clear yet.
+// WatchVIPs records how the VIPs answer while this node holds them. results has the last clear result of each VIP that has had one:
+// Passes if the VIP answers, or Down if it is silent. Unsettled marks a VIP that was silent here earlier, but may be tried again.
 func (r *Record) WatchVIPs(results readiness.Results) {
 	r.trial.VIPs = results
 	for _, vip := range results.Marked(readiness.Passes) {
