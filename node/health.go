@@ -89,8 +89,8 @@ func (n *Node) checkDone(now time.Time, ev CheckDone) {
 		// m.Claim is set only for a try, so tried stays nil for a check of this node's own service.
 		tried = n.claims[m.Claim]
 	}
-	// m.Of.Own is false if this node has tried the VIP as a backup. If it has also lost contact with the holder, a failed try does not show
-	// that clients are affected, and judgeTry turns the result into "not asked".
+	// m.Of.Own is false if this node has tried the VIP as a backup. If it has also lost contact with the holder, an unanswered or refused
+	// try does not show that clients are affected, and judgeTry turns the result into "not asked".
 	if tried != nil && !m.Of.Own {
 		ev.Failure = tried.at(now).judgeTry(m, ev.Failure)
 	}
@@ -184,6 +184,7 @@ func (c *claim) healthIs(state healthcheck.State) bool {
 
 // yieldsByPriority reports whether the claim should advertise the lowest priority because a health check fails. This is for plain VRRP,
 // which has no ranking. The lowest priority lets a healthy node take over, but unlike FAULT it keeps the VIP up if all nodes fail.
+// trackClaim makes an exception for the owner of the addresses, which always keeps its priority of 255.
 func (c *claim) yieldsByPriority() bool {
 	// Consults is false only in plain VRRP, where the nodes exchange no reports.
 	return !c.n.cfg.Mode.Consults() && (c.healthIs(healthcheck.Down) || c.healthIs(healthcheck.Recovering))

@@ -107,8 +107,9 @@ func (k *Keeper) bindToStore() time.Duration {
 	case p.found: // the lost votes last for p.lostFor
 		bind = max(bind, p.Longest(), p.lostFor)
 	default:
-		// The length of the lost votes is still unknown. Until it is known the member neither votes nor takes a claim, so it stores a token
-		// only if an operator forces it to hold. It has then stored no vote in this run, the result is 0, and the next run finds the mark.
+		// The length of the lost votes is still unknown, and the wait for them is not over. During that wait the member neither votes nor
+		// takes a claim, so it gets here only if an operator forces it to hold. It has then stored no vote in this run, the result is 0,
+		// and the next run finds the mark.
 		return k.storedThisRun
 	}
 	return bind

@@ -31,7 +31,7 @@ func (b *Bound) Pass(run time.Duration) {
 }
 
 // Promise notes for how long the present run may bind the next one. A run that may do so knows what was lost: see
-// Keeper.binds.
+// Keeper.bindToStore.
 func (b *Bound) Promise(bind time.Duration) {
 	b.Longest, b.Lost = max(b.Longest, bind), b.Lost && bind == 0
 }

@@ -17,7 +17,8 @@ const (
 	Margin = Hold - WriteEvery
 	// Timeout limits an Operation. A holder outlasts one that is lost.
 	Timeout = 900 * time.Millisecond
-	// Slow is the time of an Operation above which a holder may lose its claims while it renews: it needs four, and a WriteEvery, within Margin.
+	// Slow is the time of an Operation above which a holder may lose its claims while it renews. Two Operations and a WriteEvery have to
+	// fit within Margin: the read that shows a write of the other node, the pause after that write, and the holder's own write.
 	Slow = (Margin - WriteEvery) / 2
 	// SilentAfter is how long the holder has to be silent before the other node bids.
 	SilentAfter = 600 * time.Millisecond

@@ -138,9 +138,10 @@ func (a *Agreement) conflictsWith(p PeerList) bool {
 	if p.Epoch != a.disk.Members.Epoch || p.Digest == a.digest {
 		return false
 	}
-	// Suppose that an operator adds n4 to every configuration file, and starts n4 before the others have agreed on the new list. n4 may
-	// then report the current epoch with the edited list, which this member has too (a.file). That is no conflict if only one member
-	// differs, because every majority of the old list then overlaps every majority of the new one.
+	// Suppose that a cluster still has its first list, with epoch 0. An operator adds n4 to every configuration file, and starts n4 before
+	// the others have agreed on the new list. n4 then reports the edited list, also with epoch 0, and this member has that list too
+	// (a.file). That is no conflict if only one member differs, because every majority of the old list then overlaps every majority of the
+	// new one.
 	oneEditAhead := a.mode == arbiter.ModeQuorum && p.Digest == a.file.Digest() && len(a.disk.Members.Changes(a.file)) == 1
 	return !oneEditAhead
 }

@@ -17,9 +17,9 @@ import (
 
 // The time limits.
 const (
-	// repairBudget is how long a service that has failed may stay unhealthy after being restarted. If only one restart is allowed, that
-	// restart gets the whole budget. Otherwise each restart gets half, so that the default of two restarts adds up to the budget. The clock
-	// starts only once the service is up, because a database may need a long time to recover before that.
+	// repairBudget is how long a service that was healthy before it failed may stay unhealthy after being restarted. If only one restart is
+	// allowed, that restart gets the whole budget. Otherwise each restart gets half, so that the default of two restarts adds up to the
+	// budget. The clock starts only once the service is up, because a database may need a long time to recover before that.
 	repairBudget = 5 * time.Second
 	// roleBudget is how long a database may be up without saying whether it is the primary or a replica.
 	roleBudget = 90 * time.Second

@@ -14,7 +14,8 @@ import (
 // the vote has ended. n1 would not hear that, so both nodes could hold if n1 were using the vote.
 //
 // Therefore n1 may use the vote only after the witness has confirmed it. The witness does so when it shuts down too, in its last report,
-// which is called the "notice". A witness either ends a vote or confirms it, and never does both (see pair.go).
+// which is called the "notice". Between one start and its shutdown, a witness either ends a vote or confirms it, and never does both. After
+// a restart it may end a vote that it has confirmed before, but only once n1 has given up that notice (see Pair.AcceptWitness).
 //
 // With `parting_vote always` (vote.Always), the vote needs no notice. In return the witness cannot end it, so n2 has to wait until n1
 // answers or the vote expires.
