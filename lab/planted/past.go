@@ -50,7 +50,7 @@ var past = []Bug{ //nolint:gochecknoglobals // a table
 		{"permission/members.go", "\tk.Remember() // a removed", "\t// a removed"},
 	}, "permission.TestTokensOfARemovedMemberAreStored"},
 	{"a restart forgets that another node is slower", sim.OneHolder, []Edit{
-		{"permission/keeper.go", "bind: max(kept.Bind, kept.Enrolled.Outlast)", "bind: kept.Bind"},
+		{"permission/keeper.go", "storedAnyRun: max(kept.Bind, kept.Enrolled.Outlast)", "storedAnyRun: kept.Bind"},
 	}, "permission.TestRestartWaitsForASlowerNode"},
 	{"an adopted lease outlasts the new timing", sim.OneHolder, []Edit{
 		{"permission/keeper.go", "\t\tk.lease.Limit(now)\n", ""},

@@ -44,7 +44,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"permission/keeper.go", "why := k.ownVoteBar(now); why.Code != \"\" && !held", "why := k.ownVoteBar(now); false"},
 	}, "TestSimReturnApartFromTheHolder"},
 	{"a new disk has left no vote", sim.OneHolder, []Edit{
-		{"permission/leave.go", "case k.lost && k.Voting():", "case false:"},
+		{"permission/leave.go", "case k.diskLostVotes && k.Voting():", "case false:"},
 	}, "TestSimPartingVoteOutlivesStartsAndTheDisk"},
 	{"a notice counts for any run", sim.OneHolder, []Edit{
 		{"internal/core/stopvote/received.go", "p.notice == v.run", "p.notice != 0"},
