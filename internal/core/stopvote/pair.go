@@ -16,12 +16,12 @@ import (
 //
 // A run is one start of a daemon, and has a number. A report lists the newest run of each node that its sender has heard of. Suppose that
 // n1 holds, and that run 7 of n2 shuts down and leaves a vote. If the witness shuts down next, its last report, the "notice", lists run 7.
-// That confirms the vote, and n1 may use it. If n2 comes back first, the witness lists run 8 instead. That tells n2 that the vote will
-// never be confirmed, so that it need not wait until the vote expires.
+// That confirms the vote, and only then may n1 use it. The confirmation exists so that n2 need not always wait until its vote expires: if
+// n2 comes back first, the witness lists run 8 instead, which tells n2 that the vote will never be confirmed.
 //
 // One run of the witness never does both, but two runs could: the old one confirms the vote to n1, and the new one tells n2 to stop
 // waiting. Both nodes would then hold. So n1 "accepts" one run of the witness at a time, and counts only that run's notice, and a new run
-// of the witness lists no run of n2 until n1 has accepted it.
+// of the witness lists no run of n2 until n1 has accepted that new run.
 
 // Self describes this member.
 type Self struct {
@@ -54,7 +54,7 @@ type Pair struct {
 
 	accepted    uint64    // the run of the witness whose notice counts
 	notice      uint64    // the run of the other node whose vote that notice confirms; 0 if there is none
-	witnessBack time.Time // when a later run of the witness first granted something; zero if it has not
+	witnessBack time.Time // when the restarted witness first granted a permission, which soon makes the vote needless; zero if it has not
 }
 
 // NewPair returns a Pair that knows no members yet.
