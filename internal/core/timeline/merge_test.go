@@ -154,6 +154,35 @@ func TestOnlyProblemsThatLastAreTold(t *testing.T) {
 	}
 }
 
+// A backup whose check fails may become the holder, which turns the warning about that check into an outage.
+func TestAProblemThatGetsWorseIsNotCleared(t *testing.T) {
+	onBackup := health.Problem{Kind: health.Check, Level: health.Degraded, Claim: "web", About: "guard web", Text: "fails"}
+	onHolder := health.Problem{Kind: health.CheckFails, Level: health.Down, Claim: "web", About: "guard web", Text: "fails on the holder"}
+	ofAnotherGuard := onHolder
+	ofAnotherGuard.About = "guard mail"
+	for name, c := range map[string]struct {
+		next        health.Problem
+		wantCleared time.Time
+	}{
+		"the same check fails on the holder": {onHolder, at(9000)},
+		"another check fails on the holder":  {ofAnotherGuard, at(4000)},
+	} {
+		found := map[rune][]health.Problem{'b': {onBackup}, 'h': {c.next}}
+		var problems timeline.Problems
+		var cleared time.Time
+		for second, state := range "bbbbhhhhh...." {
+			for _, e := range problems.Look(at(1000*second), "a", found[state]) {
+				if e.What == status.ProblemEnded && e.Kind == health.Check {
+					cleared = e.At
+				}
+			}
+		}
+		if !cleared.Equal(c.wantCleared) {
+			t.Errorf("%s: the warning is cleared at %v, want %v", name, cleared, c.wantCleared)
+		}
+	}
+}
+
 // FuzzMerge gives Merge whatever another member may send.
 func FuzzMerge(f *testing.F) {
 	for _, c := range stories() {

@@ -32,6 +32,13 @@ func (e *episode) is(p health.Problem) bool {
 	return p.Kind == e.Kind && p.Level == e.Level && p.Member == e.Member && p.Claim == e.Claim && p.About == e.About
 }
 
+// grewInto reports whether p is an outage of the same thing as the episode's warning. For example, a check that fails on a backup is a
+// warning, which the status replaces with an outage when that node takes over. The history must not call the warning cleared then.
+func (e *episode) grewInto(p health.Problem) bool {
+	sameSubject := e.About != "" && p.About == e.About && p.Member == e.Member && p.Claim == e.Claim
+	return sameSubject && e.Level == health.Degraded && p.Level == health.Down
+}
+
 // hasOwnEvents reports whether a problem is left out of the history. A missing holder, standby mode and fencing have entries of their own.
 // An unsafe mode is a choice in the configuration, and not an event.
 func hasOwnEvents(p health.Problem) bool {
@@ -59,6 +66,8 @@ func (w *Problems) Look(now time.Time, self string, found []health.Problem) (due
 			e.ended = time.Time{}
 		case !e.told: // it was too brief to be recorded, so it is forgotten
 			continue
+		case slices.ContainsFunc(found, e.grewInto):
+			e.ended = time.Time{}
 		case e.ended.IsZero():
 			e.ended = now
 		case now.Sub(e.ended) >= lasts:
