@@ -128,8 +128,8 @@ func validateCheck(text string) error {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme == "" || !isLoopback(u.Hostname()) {
-		return errors.New("--check needs a URL with 127.0.0.1 or [::1], since each node checks its own service: for example, " +
-			"http://127.0.0.1/")
+		return errors.New("--check needs a complete URL such as http://127.0.0.1/, with the host 127.0.0.1 or [::1], " +
+			"because each node checks its own service")
 	}
 	return nil
 }
