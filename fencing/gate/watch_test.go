@@ -74,7 +74,7 @@ func TestWatchRepairs(t *testing.T) {
 	if n := g.Mended(); n != len(damage) {
 		t.Errorf("%d repairs of %d", n, len(damage))
 	}
-	for _, found := range []string{"table solovip_test: ", "set vips contains "} {
+	for _, found := range []string{"table solovip_test is missing", "set vips contains "} {
 		if n := strings.Count(said.String(), found); n == 0 {
 			t.Errorf("nothing is logged about %q:\n%s", found, said)
 		}
