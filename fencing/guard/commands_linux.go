@@ -334,6 +334,9 @@ func (c *commands) awaitUp(ctx context.Context) error {
 		next := time.NewTimer(pause)
 		select {
 		case <-done:
+			if errors.Is(ctx.Err(), context.Canceled) && c.child.err != nil { // Kill cancels the start, and then kills the command
+				return fmt.Errorf("the service is not up, and %w", context.Cause(ctx))
+			}
 			if c.child.err != nil {
 				return fmt.Errorf("its start command has failed (%w)", c.child.err)
 			}

@@ -383,6 +383,21 @@ func TestKillCutsAStartShort(t *testing.T) {
 	wantError(t, <-started, "canceled")
 }
 
+// A start that is busy with the status command during a kill finds afterwards that it was cancelled, and also that its command has died.
+// The kill is the cause of both, so the error must not blame the command.
+func TestAKilledStartIsNotReportedAsFailed(t *testing.T) {
+	for range 20 { // a select picks one of the two at random
+		ended := make(chan struct{})
+		close(ended)
+		c := &commands{child: &child{done: ended, err: errors.New("signal: killed")}}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := c.awaitUp(ctx); !errors.Is(err, context.Canceled) {
+			t.Fatalf("got %v, want the cancellation", err)
+		}
+	}
+}
+
 // If no service was started on this host, a stop command may fail because there is nothing to stop. That is
 // not an error, even without a status command.
 func TestNothingToStop(t *testing.T) {
