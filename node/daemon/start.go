@@ -67,7 +67,8 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 	}
 	// A new node tells its peers that the claims of the previous process are released, and a peer may then start their services. So the
 	// node is created only after the sweep, which finds out whose services could not be stopped. Those claims are not released yet.
-	if d.node, err = node.New(d.claims.Settings().Node, d.recovery.Restored(restored)); err != nil {
+	d.node, err = node.New(d.claims.Settings().Node, d.recovery.Restored(restored))
+	if err != nil {
 		return err
 	}
 	d.start(socket)
