@@ -1,6 +1,7 @@
 package s3store_test
 
 import (
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"net"
@@ -138,6 +139,10 @@ func TestForeignObject(t *testing.T) {
 }
 
 func TestTheStoreIsVerified(t *testing.T) {
+	// Go reads the system's certificates at the first handshake. Under the race detector that can take longer than an operation may.
+	if _, err := x509.SystemCertPool(); err != nil {
+		t.Fatal(err)
+	}
 	server := httptest.NewTLSServer(tinystore.New(t.TempDir(), tinystore.Conduct{}, func(tinystore.Request) {}))
 	defer server.Close()
 	b := config.Bucket{URL: server.URL + "/votes"}
