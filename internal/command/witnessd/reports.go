@@ -48,13 +48,18 @@ func (r *reports) note(now time.Time, report arbiter.Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	before, known := r.last[report.Node]
+	tookCalls := before.takesCalls && before.report.Incarnation == report.Incarnation
 	if known && !report.Newer(before.report) {
+		// The direct copy of a report may arrive after the relayed one.
+		if before.report.Incarnation == report.Incarnation {
+			before.takesCalls = tookCalls || takesCalls(report)
+			r.last[report.Node] = before
+		}
 		return
 	}
 	if r.last == nil {
 		r.last = map[string]heardReport{}
 	}
-	tookCalls := before.takesCalls && before.report.Incarnation == report.Incarnation
 	r.last[report.Node] = heardReport{report: report.Sorted(), at: now, takesCalls: tookCalls || takesCalls(report)}
 }
 
