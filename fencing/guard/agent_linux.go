@@ -103,7 +103,7 @@ func (c agent) awaitStart(ctx context.Context) error {
 		return fmt.Errorf("the service is not up, and %w", context.Cause(ctx))
 	}
 	if c.child.err != nil {
-		return fmt.Errorf("the OCF agent's start action failed (%w)", c.cfg.inWords(c.child.err))
+		return unlessCancelled(ctx, fmt.Errorf("the OCF agent's start action failed (%w)", c.cfg.inWords(c.child.err)))
 	}
 	return c.enter(phaseBackground)
 }

@@ -334,11 +334,8 @@ func (c *commands) awaitUp(ctx context.Context) error {
 		next := time.NewTimer(pause)
 		select {
 		case <-done:
-			if errors.Is(ctx.Err(), context.Canceled) && c.child.err != nil { // Kill cancels the start, and then kills the command
-				return fmt.Errorf("the service is not up, and %w", context.Cause(ctx))
-			}
 			if c.child.err != nil {
-				return fmt.Errorf("its start command has failed (%w)", c.child.err)
+				return unlessCancelled(ctx, fmt.Errorf("its start command has failed (%w)", c.child.err))
 			}
 			if !c.tellable() {
 				return c.wentToBackground(ctx)
@@ -358,6 +355,15 @@ func (c *commands) awaitUp(ctx context.Context) error {
 		}
 		next.Stop()
 	}
+}
+
+// unlessCancelled returns the failure of a start command, or the cancellation if the start was cancelled. Kill cancels a start and then
+// kills its command, which is not that command's fault.
+func unlessCancelled(ctx context.Context, failure error) error {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return fmt.Errorf("the service is not up, and %w", context.Cause(ctx))
+	}
+	return failure
 }
 
 // nextLook returns the pause after the next look at a service that starts or stops. Looks that run no command come at least so often.
@@ -397,7 +403,7 @@ func (c *commands) up(ctx context.Context) error {
 	select {
 	case <-c.child.done:
 		if c.child.err != nil {
-			return fmt.Errorf("its start command has failed (%w)", c.child.err)
+			return unlessCancelled(ctx, fmt.Errorf("its start command has failed (%w)", c.child.err))
 		}
 		return c.enter(phaseBackground)
 	default:
