@@ -34,6 +34,7 @@ func (e *episode) is(p health.Problem) bool {
 
 // grewInto reports whether p is an outage of the same thing as the episode's warning. For example, a check that fails on a backup is a
 // warning, which the status replaces with an outage when that node takes over. The history must not call the warning cleared then.
+// The warning ends together with the outage, and the event which says that the node serves again stands for both.
 func (e *episode) grewInto(p health.Problem) bool {
 	sameSubject := e.About != "" && p.About == e.About && p.Member == e.Member && p.Claim == e.Claim
 	return sameSubject && e.Level == health.Degraded && p.Level == health.Down
