@@ -560,8 +560,8 @@ func TestSimMovesInStories(t *testing.T) {
 				m.pass(length)
 				m.setPeak(false)
 			}
-			// After a peak the holder needs 10 s to count as stable. A failback just before then starts those 10 s again on the next holder,
-			// and until they are over, status 503 is taken for the same overload.
+			// After a peak the holder needs 10 s to count as stable. A failback just before then starts those 10 s again on the next
+			// holder, and until they are over, status 503 is taken for the same overload.
 			m.pass(30 * time.Second)
 			m.atMost(8+int(length/(5*time.Minute)), 20*time.Second)
 			failsURL(m.stage, m.Host(m.holder), true)
