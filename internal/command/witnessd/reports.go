@@ -48,11 +48,12 @@ func (r *reports) note(now time.Time, report arbiter.Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	before, known := r.last[report.Node]
-	tookCalls := before.takesCalls && before.report.Incarnation == report.Incarnation
+	sameStart := before.report.Incarnation == report.Incarnation
+	callable := takesCalls(report) || (sameStart && before.takesCalls)
 	if known && !report.Newer(before.report) {
 		// The direct copy of a report may arrive after the relayed one.
-		if before.report.Incarnation == report.Incarnation {
-			before.takesCalls = tookCalls || takesCalls(report)
+		if sameStart {
+			before.takesCalls = callable
 			r.last[report.Node] = before
 		}
 		return
@@ -60,7 +61,7 @@ func (r *reports) note(now time.Time, report arbiter.Report) {
 	if r.last == nil {
 		r.last = map[string]heardReport{}
 	}
-	r.last[report.Node] = heardReport{report: report.Sorted(), at: now, takesCalls: tookCalls || takesCalls(report)}
+	r.last[report.Node] = heardReport{report: report.Sorted(), at: now, takesCalls: callable}
 }
 
 // canCall reports whether a member is known to run a release that takes calls from a witness.
