@@ -42,6 +42,12 @@ func lastingFaults() []lasting {
 	return all
 }
 
+// lastingFault returns the one of lastingFaults that has this name.
+func lastingFault(name string) lasting {
+	all := lastingFaults()
+	return all[slices.IndexFunc(all, func(fault lasting) bool { return fault.name == name })]
+}
+
 // TestSimGuaranteeOfService plays each pair of lasting faults that leaves a healthy node with the third voter. Clients have to be
 // served from the time that docs/reference/limits.md states, while the faults go on.
 func TestSimGuaranteeOfService(t *testing.T) {
@@ -66,13 +72,22 @@ func TestSimGuaranteeOfService(t *testing.T) {
 	}
 }
 
+// The backup no longer hears the holder and writes to a slow bucket, which makes the holder's own write fail. The holder's second write
+// is answered too late to extend its permission, but the backup has to wait for that write all the same.
+func TestSimBackupDelaysTheHoldersWrite(t *testing.T) {
+	pair := sim.Plain(arbiter.ModeQuorum, 2)
+	pair.Voter = false
+	pair.Bucket = true
+	down := playLasting(t, 32205176, pair, lastingFault("n2 misses its peer"), lastingFault("the witness is slow"))
+	if down <= withABucket {
+		t.Errorf("served after %v: this seed no longer plays the late write, so guaranteed may no longer need to allow for it", down)
+	}
+}
+
 // The holder receives nothing and still sends to its peer, although neither fault alone makes it deaf.
 func TestSimTwoCutsMakeTheHolderDeaf(t *testing.T) {
-	named := map[string]lasting{}
-	for _, fault := range lastingFaults() {
-		named[fault.name] = fault
-	}
-	down := playLasting(t, 920149, sim.Plain(arbiter.ModeLease, 2), named["n1 misses its peer"], named["n1 misses the witness"])
+	lease := sim.Plain(arbiter.ModeLease, 2)
+	down := playLasting(t, 920149, lease, lastingFault("n1 misses its peer"), lastingFault("n1 misses the witness"))
 	t.Logf("served after %v", down)
 }
 
@@ -106,16 +121,20 @@ const (
 	afterALateWrite = untilSilent + yieldToHolder + bucket.Wait + bucketRequests
 )
 
+// withABucket is the guaranteed time for a pair with a bucket, unless the holder's last write comes late.
+const withABucket = 6 * time.Second
+
 // guaranteed is the time that docs/reference/limits.md states.
 func guaranteed(shape sim.Shape, faults string) time.Duration {
 	deafByTwoCuts := strings.Contains(faults, "n1 misses its peer") && strings.Contains(faults, "n1 misses the witness")
+	slowRace := strings.Contains(faults, "n2 misses its peer") && strings.Contains(faults, "the witness is slow")
 	switch {
-	case shape.Bucket && strings.Contains(faults, "n1 is deaf"):
+	case shape.Bucket && (strings.Contains(faults, "n1 is deaf") || slowRace):
 		return afterALateWrite
 	case strings.Contains(faults, "deaf") || deafByTwoCuts: // its renewals arrive until it lets go, and only then does the wait begin
 		return 8 * time.Second
 	case shape.Bucket:
-		return 6 * time.Second
+		return withABucket
 	}
 	return 5 * time.Second
 }
