@@ -266,15 +266,16 @@ func byHand(s trio) {
 		o.types("dpkg -i solovip_*_amd64.deb")
 	}
 	s.run("cp", "-r", bin, "../../deploy/systemd", s.lb02.file("/srv"))
-	for _, c := range []string{"install -m 755 solovip /usr/bin/solovip", "cp -r systemd/*...", "systemctl daemon-reload"} {
-		s.lb02.types(c)
-	}
+	s.lb02.installsByCopying()
 	balancers := []operator{s.lb02, s.lb01}
 	for _, o := range balancers {
-		for _, c := range []string{"mkdir -p /etc/solovip", "echo 'include ...", "solovip config check", "systemctl disable --now keepalived", "systemctl enable --now solovip"} {
-			o.types(c)
-		}
+		o.replacesKeepalived()
 	}
+	s.well("plain VRRP")
+
+	s.lb02.removesTheCopiedFiles()
+	s.lb02.installsByCopying()
+	s.lb02.replacesKeepalived()
 	s.well("plain VRRP")
 
 	s.lb01.must("sh", "-c", "solovip config upgrade --node lb02=10.0.0.12 /etc/keepalived/keepalived.conf >/etc/solovip/solovip.conf")
@@ -314,6 +315,39 @@ func byHand(s trio) {
 	s.well("OK: ")
 	toThePackage(s)
 	withOwnEtcd(s)
+}
+
+// installsByCopying installs the program and the units from /srv, without a package.
+func (o operator) installsByCopying() {
+	o.types("install -m 755 solovip /usr/bin/solovip")
+	o.types("cp -r systemd/*...")
+	o.types("systemctl daemon-reload")
+}
+
+// replacesKeepalived stops keepalived, and starts solovip on keepalived's configuration file.
+func (o operator) replacesKeepalived() {
+	o.types("mkdir -p /etc/solovip")
+	o.types("echo 'include ...")
+	o.types("solovip config check")
+	o.types("systemctl disable --now keepalived")
+	o.types("systemctl enable --now solovip")
+}
+
+// removesTheCopiedFiles undoes installsByCopying on a running node, and fails the test if a file of solovip is left.
+func (o operator) removesTheCopiedFiles() {
+	o.must("systemctl", "disable", "--now", "solovip", "solovip-enrolment", "solovip-renew.timer")
+	o.types("rm /usr/bin/solovip ...")
+	o.types("rm /etc/systemd/system/keepalived.service.d/solovip.conf")
+	o.types("rm -rf /etc/solovip ...")
+	o.types("systemctl daemon-reload")
+	left := o.must("find", "/usr/bin", "/etc", "/var/lib", "/run", "-ignore_readdir_race", "-maxdepth", "4", "-path", "*solovip*")
+	if left != "" {
+		o.b.t.Errorf("these files are left after the removal:\n%s", left)
+	}
+	dropIns := o.must("systemctl", "show", "-P", "DropInPaths", "keepalived")
+	if strings.Contains(dropIns, "/keepalived.service.d/") {
+		o.b.t.Errorf("keepalived's unit is still changed after the removal, by %s", dropIns)
+	}
 }
 
 // toThePackage replaces the program and the units that were copied to lb02.

@@ -36,8 +36,8 @@ func TestNextHolderWaitsLongerOnlyWhereItHasTo(t *testing.T) {
 
 func TestWaitAssumesTheWatchdogOfTheShippedUnits(t *testing.T) {
 	want := fmt.Sprintf("\nWatchdogSec=%v\n", (systemdKillsWithin - guardKill).Seconds())
-	for _, file := range []string{"solovip.service", "keepalived.service.d/00-stand-in.conf"} {
-		text, err := os.ReadFile("../../deploy/systemd/" + file)
+	for _, file := range []string{"systemd/solovip.service", "package/keepalived/00-stand-in.conf"} {
+		text, err := os.ReadFile("../../deploy/" + file)
 		if err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q (%v)", file, want, err)
 		}

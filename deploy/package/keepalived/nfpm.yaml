@@ -23,8 +23,8 @@ depends: ["solovip (>= ${VERSION})", keepalived]
 
 contents:
   - {src: ../bin/solovip, dst: /usr/sbin/keepalived, type: symlink}
-  - {src: deploy/systemd/keepalived.service.d/00-stand-in.conf, dst: /usr/lib/systemd/system/keepalived.service.d/00-stand-in.conf}
-  - {src: deploy/systemd/keepalived.service.d/stand-in.conf, dst: /usr/lib/systemd/system/keepalived.service.d/stand-in.conf}
+  - {src: deploy/package/keepalived/00-stand-in.conf, dst: /usr/lib/systemd/system/keepalived.service.d/00-stand-in.conf}
+  - {src: deploy/package/keepalived/stand-in.conf, dst: /usr/lib/systemd/system/keepalived.service.d/stand-in.conf}
   - {src: deploy/package/copyright, dst: /usr/share/doc/solovip-keepalived/copyright}
   - {src: "${DIST}/changelog.gz", dst: /usr/share/doc/solovip-keepalived/changelog.gz, expand: true}
   - {src: deploy/package/keepalived/lintian-overrides, dst: /usr/share/lintian/overrides/solovip-keepalived}

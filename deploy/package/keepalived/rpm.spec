@@ -29,7 +29,7 @@ platforms and roles that start keepalived themselves. Removing it brings
 keepalived back.
 
 %install
-install -D -m 644 -t %{buildroot}%{dropins} %{_sourcedir}/deploy/systemd/keepalived.service.d/*stand-in.conf
+install -D -m 644 -t %{buildroot}%{dropins} %{_sourcedir}/deploy/package/keepalived/*stand-in.conf
 install -D -m 644 %{_sourcedir}/LICENSE %{buildroot}/usr/share/doc/solovip-keepalived/copyright
 
 %files
