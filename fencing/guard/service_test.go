@@ -214,7 +214,9 @@ func TestDaemonWithStopAndStatus(t *testing.T) {
 // Without a status command, the result of the stop command counts, whether it succeeds or fails.
 func TestDaemonWithoutStatus(t *testing.T) {
 	p := newPlace(t)
-	g := p.guard(Config{Start: sh(daemon, p.path("pid")), Stop: sh(`kill $(cat %[1]s) && rm %[1]s`, p.path("pid")), Stateful: awaited})
+	// If the guard saw the daemon before it left its session, the guard would kill the daemon when the stop command fails.
+	start := sh(escapes, p.path("pid"))
+	g := p.guard(Config{Start: start, Stop: sh(`kill $(cat %[1]s) && rm %[1]s`, p.path("pid")), Stateful: awaited})
 	check(t, g.Start(t.Context(), nil))
 	pid := p.pid("pid")
 	wantState(t, g, Unknown)
@@ -231,6 +233,9 @@ func TestDaemonWithoutStatus(t *testing.T) {
 	wantError(t, g.Stop(t.Context()), "cannot verify that the service has stopped")
 	if !p.exists("guard-web.json") {
 		t.Error("the run file went, and the service did not")
+	}
+	if !alive(pid) {
+		t.Error("the daemon has ended, although only the stop command knows it, and that command has failed")
 	}
 	check(t, os.Rename(p.path("lost"), p.path("pid")))
 	check(t, g.Stop(t.Context()))
