@@ -101,7 +101,7 @@ func TestKillRarer(t *testing.T) {
 
 func TestKillPairs(t *testing.T) {
 	t.Parallel()
-	load.SearchOnly(t, load.Cluster)
+	load.SearchOnly(t, load.Exclusive) // as the rows with a starved host are
 	playKills(t, pairedKills())
 }
 

@@ -42,7 +42,13 @@ func (o *outcome) note(e event) {
 	function := e.function()
 	switch {
 	case e.Key == load.ClassAttr:
-		o.heavy[function] = heavyTest{class: load.Class(e.Value)}
+		// If one subtest is exclusive, the whole test has to run alone. In any other stage that subtest would wait for the longest
+		// computation to end, and would keep all other tests from starting meanwhile.
+		class := load.Class(e.Value)
+		if o.heavy[function].class == load.Exclusive {
+			class = load.Exclusive
+		}
+		o.heavy[function] = heavyTest{class: class}
 	case e.Key == load.SearchAttr:
 		o.heavy[function] = heavyTest{class: o.heavy[function].class, searchOnly: true}
 	case e.Key == load.HeldAttr:

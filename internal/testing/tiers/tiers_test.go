@@ -167,6 +167,18 @@ func TestLight(t *testing.T) { ran("light") }
 	}
 }
 
+func TestAnExclusiveSubtestMakesItsTestRunAlone(t *testing.T) {
+	smallModule(t, withPackageLoad(t, `package a_test
+import ("testing"; "small/load")
+func TestTable(t *testing.T) {
+	for _, class := range []load.Class{load.Cluster, load.Exclusive, load.Cluster} {
+		t.Run(string(class), func(t *testing.T) { load.Take(t, class) })
+	}
+}
+`))
+	wantRun(t, "", "all", true, " s  a (alone) TestTable\n", "0 failed, 0 skipped")
+}
+
 func TestAPackageThatDoesNotCompileFails(t *testing.T) {
 	smallModule(t, map[string]string{"a/a_test.go": "package a\nimport \"testing\"\nfunc TestOne(t *testing.T) { missing() }\n"})
 	wantRun(t, "", "check", false, "undefined: missing", "0 passed, 1 failed, 0 skipped")
