@@ -62,7 +62,7 @@ var (
 		{name: "a mistyped tracked interface", from: instanceHead, to: instanceHead + "track_interface {\neht1\n}\n", named: "eht1"},
 		{
 			name: "another host's source", from: instanceHead, to: instanceHead + "mcast_src_ip " + siteNet + ".12\n",
-			named: "not an address of", lossToUndo: true, // n2 owns that address, so it serves, and has to release the VIP for the correction
+			named: "not an address of", lossToUndo: true, // n2 owns that address and serves, so the correction interrupts it
 		},
 		{name: "no_accept", from: instanceHead, to: instanceHead + "no_accept\n", named: "drops the packets"},
 		{name: "a router ID on one node", from: "router_id 100", to: "router_id 101", only: "n2", named: "would differ"},
