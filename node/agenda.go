@@ -205,6 +205,10 @@ func (n *Node) call(now time.Time, ev Event) {
 	clear(a.turn)
 	a.turn, a.round = a.turn[:0], false
 	a.settled = 0
+	// Node.schedule overwrites a.wide, so this has to come before the early return below. Otherwise an overdue round would be lost.
+	if passed(now, a.wide) {
+		a.owes = true
+	}
 	switch a.concern(now, n, ev) {
 	case onlyThese:
 		return
@@ -213,9 +217,6 @@ func (n *Node) call(now time.Time, ev Event) {
 		a.owes = true
 	case allNow:
 		a.all = true
-	}
-	if passed(now, a.wide) {
-		a.owes = true
 	}
 	if n.pending.claims != nil || n.keeper.Awaited() {
 		a.all = true

@@ -57,6 +57,25 @@ func TestWhatEndsRest(t *testing.T) {
 	}
 }
 
+// The daemon stalls until its peer's last report is too old. The first event afterwards is the result of an earlier action, which
+// begins no round. The Tick that follows still has to notice that the peer has fallen silent.
+func TestRoundThatIsOverdueIsNotLost(t *testing.T) {
+	w := newSteady(t, 1, false)
+	w.step(WitnessSeen{w.store.observe()})
+	w.run(w.now.Add(2 * time.Millisecond))
+	around := &w.node.agenda.around
+	isHeard := func(member presence) bool { return member.heard }
+	if !slices.ContainsFunc(around.members, isHeard) {
+		t.Fatal("the peer is not heard before the stall")
+	}
+	awake := w.node.peers.by["n2"].seen.Add(w.node.keeper.Fresh() + time.Millisecond)
+	w.node.Step(awake, FencingWritten{})
+	w.node.Step(awake, Tick{})
+	if slices.ContainsFunc(around.members, isHeard) {
+		t.Error("the resting claims still assume that the peer is heard")
+	}
+}
+
 // A thousand adverts a second must not keep the garbage collector busy.
 func TestAdvertsAllocateNothing(t *testing.T) {
 	w := newSteady(t, 1, false)
