@@ -168,7 +168,10 @@ func TestPostgreSQLIsLeftAlone(t *testing.T) {
 		t.Errorf("a sound standby was rewound:\n%s", log)
 	}
 
+	// TCP sends a whole window without an acknowledgement, so n2 could still get the new table unless n1's packets are dropped, too.
 	mend := s.blockReplication()
+	s.node("n1").must("nft", "add chain inet dba out { type filter hook output priority 0; }")
+	s.node("n1").must("nft", "add rule inet dba out ip daddr "+s.addr("n2")+" tcp sport 5432 drop")
 	s.query("n1", "set synchronous_commit = local; create table unseen as select 1")
 	s.losePower()
 	mend()
