@@ -19,14 +19,17 @@ import (
 
 // OpenSparingBridges is Open with those rules. It leaves them out without br_netfilter, and on a kernel that cannot tell such frames.
 func OpenSparingBridges(table string, log *slog.Logger) (*Gate, error) {
-	if _, err := os.Stat("/proc/sys/net/bridge"); err == nil && routedHaveInput() {
-		l := newLayout(table)
-		l.spareBridges()
-		if g, err := openLayout(l, log); err == nil { // else the kernel may lack the module for fib
-			return g, nil
-		}
+	return Resume(table, log, nil)
+}
+
+// layoutSparingBridges returns the layout with those rules, or nil if this host does not need them or cannot use them.
+func layoutSparingBridges(table string) *layout {
+	if _, err := os.Stat("/proc/sys/net/bridge"); err != nil || !routedHaveInput() {
+		return nil
 	}
-	return Open(table, log)
+	l := newLayout(table)
+	l.spareBridges()
+	return l
 }
 
 // routedHaveInput reports whether postrouting knows the interface on which a routed packet came in. It does since Linux 5.5.

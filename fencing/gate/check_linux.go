@@ -106,19 +106,20 @@ const installAttempts = 3
 
 // install builds the tables for the first time, and notes how this kernel lists their chains. Kernels do not list a rule
 // exactly as it was sent, but each one always lists it in the same way.
-func install(g *Gate) error {
+func install(g *Gate, kept map[netip.Addr]time.Time) error {
 	for range installAttempts {
 		before, err := g.gen.now()
 		if err != nil {
 			return err
 		}
-		if err := g.rebuild(); err != nil {
+		g.gen.own = 0
+		if err := g.rebuildKeeping(kept); err != nil {
 			return err
 		}
 		if err := g.layout.noteChains(g.sock); err != nil {
 			return err
 		}
-		if after, err := g.gen.now(); err != nil || after == before+1 { // nobody else has changed anything meanwhile
+		if after, err := g.gen.now(); err != nil || after == before+g.gen.own { // nobody else has changed anything meanwhile
 			return err
 		}
 	}

@@ -24,8 +24,9 @@
 //
 // Call Hush at startup, Guard before the VIP is added to an interface, Arm with each renewal of the
 // permission, Shut to silence the VIP at once, and Unguard after the VIP was verified to be removed. Open
-// takes over the tables of a daemon that died: its VIPs stay guarded, and all of them are shut. Watch runs in
-// parallel and restores what others change or remove.
+// takes over the tables of a daemon that died: its VIPs stay guarded, and all of them are shut. Resume takes
+// them over in a live upgrade, and keeps the adopted VIPs open. Watch runs in parallel and restores what
+// others change or remove.
 //
 // Limits: The package decides nothing; deadlines come from the arbiter. The gate does not filter packet
 // sockets, so it does not affect our own gratuitous ARP, nor packets that a flowtable, XDP or tc forwards. It

@@ -69,9 +69,12 @@ type Gate struct {
 // Open creates the tables inet and arp with the given name in the network namespace of the calling thread. If
 // tables of this name exist, their guarded VIPs stay guarded and are shut, and their hushed VIPs stay hushed.
 // Only one process at a time may use a name. Changes that others make to the tables are logged to log.
-func Open(table string, log *slog.Logger) (*Gate, error) { return openLayout(newLayout(table), log) }
+func Open(table string, log *slog.Logger) (*Gate, error) {
+	return openLayout(newLayout(table), log, nil)
+}
 
-func openLayout(l *layout, log *slog.Logger) (*Gate, error) {
+// openLayout installs the tables of a layout. The VIPs in kept are not shut: see Resume.
+func openLayout(l *layout, log *slog.Logger, kept map[netip.Addr]time.Time) (*Gate, error) {
 	table := l.tables[0].Name
 	if table == "" || len(table) > 64 || strings.Trim(table, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
 		return nil, fmt.Errorf("invalid nftables table name %q: it must consist of 1 to 64 characters from a-z, 0-9 and _", table)
@@ -85,7 +88,7 @@ func openLayout(l *layout, log *slog.Logger) (*Gate, error) {
 	if g.gen, err = openGeneration(); err != nil {
 		return nil, fmt.Errorf("cannot set up nftables table %s: %w", table, err)
 	}
-	if err := install(g); err != nil {
+	if err := install(g, kept); err != nil {
 		g.drop()
 		_ = g.gen.socket.Close() // report the first error
 		return nil, fmt.Errorf("cannot set up nftables table %s: %w", table, cmp.Or(Missing(), err))
@@ -262,11 +265,16 @@ func (g *Gate) ticket(left time.Duration, addrs []netip.Addr) []netip.Addr {
 	if !slices.ContainsFunc(addrs, func(a netip.Addr) bool { _, armed := g.armed[a]; return !armed }) {
 		return nil
 	}
+	_ = g.armTicket(left) // without it arm fails, too, and says why
+	return []netip.Addr{ticketAddr()}
+}
+
+// armTicket arms the ticket's address for the given time, whether or not it is armed already.
+func (g *Gate) armTicket(lifetime time.Duration) error {
 	ticket := []netip.Addr{ticketAddr()}
-	_ = g.transact(func(c *socket) error { // without it arm fails, too, and says why
-		return errors.Join(g.remove(c, ticket, armedOf, left), g.eachSet(ticket, left, armedOf, c.SetAddElements))
+	return g.transact(func(c *socket) error {
+		return errors.Join(g.remove(c, ticket, armedOf, lifetime), g.eachSet(ticket, lifetime, armedOf, c.SetAddElements))
 	})
-	return ticket
 }
 
 // Rehearse tests whether the kernel would accept a deadline. It changes nothing.
@@ -452,8 +460,8 @@ func (g *Gate) rebuild() error {
 }
 
 // replace makes one attempt for rebuild. Timeouts are counted from the given time. It
-// returns when the kernel answered. Its socket serves the next transaction: while it was closed, the VIPs of a live upgrade
-// would wait for their deadlines.
+// returns when the kernel answered. Its socket serves the next transaction, because closing it takes about 20 ms, and VIPs may be
+// waiting to be armed.
 func (g *Gate) replace(from time.Time) (answer time.Time, err error) {
 	c, err := dial()
 	if err != nil {
@@ -466,22 +474,8 @@ func (g *Gate) replace(from time.Time) (answer time.Time, err error) {
 			g.sock = c
 		}
 	}()
-	if err := g.layout.install(c.Conn); err != nil {
-		return time.Time{}, err
-	}
-	err = errors.Join(
-		g.eachSet(g.guarded(), 0, vipsOf, c.SetAddElements),
-		g.eachSet(sorted(g.shared.members), 0, sharedOf, c.SetAddElements),
-		g.eachSet(sorted(g.hushed), 0, hushedOf, c.SetAddElements))
-	if err != nil {
-		return time.Time{}, err
-	}
 	maps.DeleteFunc(g.armed, func(_ netip.Addr, until time.Time) bool { return until.Sub(from) < minHold })
-	armed := slices.SortedFunc(maps.Keys(g.armed), netip.Addr.Compare)
-	// Use few messages, however many different deadlines there are. Hundreds of answers
-	// would overflow the socket's receive buffer.
-	left := func(a netip.Addr) time.Duration { return g.armed[a].Sub(from) }
-	if err := g.eachSetFor(armed, left, armedOf, c.SetAddElements); err != nil {
+	if err := g.fillTables(c, g.armed, from); err != nil {
 		return time.Time{}, err
 	}
 	if err := c.flush(); err != nil {
@@ -489,6 +483,24 @@ func (g *Gate) replace(from time.Time) (answer time.Time, err error) {
 	}
 	g.gen.own++
 	return boottime.Now(), nil
+}
+
+// fillTables adds the commands that replace the tables to a transaction. The VIPs in deadlines are armed, with timeouts that are counted
+// from the given time. A VIP whose timeout would be too short for the kernel stays shut.
+func (g *Gate) fillTables(c *socket, deadlines map[netip.Addr]time.Time, from time.Time) error {
+	if err := g.layout.install(c.Conn); err != nil {
+		return err
+	}
+	left := func(a netip.Addr) time.Duration { return deadlines[a].Sub(from) }
+	armed := slices.SortedFunc(maps.Keys(deadlines), netip.Addr.Compare)
+	armed = slices.DeleteFunc(armed, func(a netip.Addr) bool { return left(a) < minHold })
+	return errors.Join(
+		g.eachSet(g.guarded(), 0, vipsOf, c.SetAddElements),
+		g.eachSet(sorted(g.shared.members), 0, sharedOf, c.SetAddElements),
+		g.eachSet(sorted(g.hushed), 0, hushedOf, c.SetAddElements),
+		// Use few messages, however many different deadlines there are. Hundreds of answers
+		// would overflow the socket's receive buffer.
+		g.eachSetFor(armed, left, armedOf, c.SetAddElements))
 }
 
 // remove deletes elements that may or may not exist. It adds them first, so that the deletion cannot fail.

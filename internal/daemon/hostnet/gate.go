@@ -23,12 +23,21 @@ import (
 const gateName = "solovip"
 
 // LockGate opens the gate, which shuts every address in it. It first takes the lock that keeps other daemons from doing so.
-func (h *Host) LockGate() (err error) {
+func (h *Host) LockGate() error { return h.lockGateKeeping(nil) }
+
+// lockGateKeeping is LockGate, except that it does not shut the addresses of the adopted claims. Call armAdopted next.
+func (h *Host) lockGateKeeping(adopted map[string]node.Kept) (err error) {
 	if h.gateLock == nil {
 		h.gateLock, err = control.LockNetwork()
 	}
 	if err == nil && h.Gate == nil {
-		h.Gate, err = gate.OpenSparingBridges(gateName, h.bg.Log)
+		deadlines := map[netip.Addr]time.Time{}
+		for name, kept := range adopted {
+			for _, addr := range executor.Gated(h.claims.Settings().Claims[name].Addresses) {
+				deadlines[addr] = kept.Until()
+			}
+		}
+		h.Gate, err = gate.Resume(gateName, h.bg.Log, deadlines)
 	}
 	return err
 }
@@ -47,7 +56,7 @@ func (h *Host) OpenGate(adopted map[string]node.Kept) (err error) {
 		}
 		return err
 	}
-	if err = h.LockGate(); err == nil {
+	if err = h.lockGateKeeping(adopted); err == nil {
 		h.armAdopted(adopted)
 		err = h.Hush()
 	}
@@ -96,7 +105,7 @@ func (h *Host) Hush() error {
 	return errors.Join(h.Gate.Guard(executor.Gated(h.Placer.Hosts())), h.Gate.Hush(all))
 }
 
-// armAdopted arms the gate for the adopted claims: opening the gate has shut it for all addresses.
+// armAdopted arms the gate for the adopted claims. Opening the gate has shut their addresses, or left them only a part of their time.
 func (h *Host) armAdopted(adopted map[string]node.Kept) {
 	byDeadline := map[int64][]string{} // a lease ends at the same instant for all claims
 	for _, name := range slices.Sorted(maps.Keys(adopted)) {
