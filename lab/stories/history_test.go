@@ -174,8 +174,34 @@ func TestHistoryNamesACrash(t *testing.T) {
 	c.Start()
 	c.N1.KillSupervisor()
 	c.AwaitHolder(c.N2)
-	awaitEvent(c, c.N1, time.Time{}, "the crash", func(e status.Event) bool { return strings.Contains(e.Why, "supervisor") })
+	awaitEvent(c, c.N1, time.Time{}, "the crash", isSupervisorsDeath)
 }
+
+// The kernel sends the worker SIGTERM as soon as one thread of the supervisor has died, but closes the supervisor's sockets only after the
+// last one. The worker may have finished its shutdown by then.
+func TestHistoryNamesACrashBeforeItsSocketsClose(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeQuorum})
+	c.Start()
+	c.N1.HoldSupervisorsSockets()
+	c.N1.KillSupervisor()
+	c.AwaitHolder(c.N2)
+	awaitEvent(c, c.N1, time.Time{}, "the crash", isSupervisorsDeath)
+}
+
+func TestHistoryDoesNotCallAStopACrash(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeQuorum})
+	c.Start()
+	c.N1.Stop()
+	story := c.N1.History()
+	isStop := func(e status.Event) bool { return e.What == status.Stopping && e.Member == "n1" }
+	if !slices.ContainsFunc(story, isStop) || slices.ContainsFunc(story, isSupervisorsDeath) {
+		t.Errorf("after an operator's stop the history of n1 is %+v", story)
+	}
+}
+
+func isSupervisorsDeath(e status.Event) bool { return strings.Contains(e.Why, "supervisor") }
 
 // The VIP does not move, so the holders alone would leave the bar unbroken.
 func TestHistoryOnThePage(t *testing.T) {

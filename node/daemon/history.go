@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -42,14 +43,22 @@ func (d *daemon) share(entries []timeline.Entry) {
 	d.records.Shared.Note(entries...)
 }
 
-// recordCrash waits beside the loop for the death of the supervisor. The stop that follows would read as an operator's.
-func (d *daemon) recordCrash() {
+// recordCrash waits beside the loop for the death of the supervisor. Without its entry in the history, the shutdown that follows would look
+// like an operator's. stop ends when this process is told to shut down.
+func (d *daemon) recordCrash(stop context.Context) {
 	select {
-	case <-own.Orphaned():
-		history := d.records.Shared
-		history.Note(timeline.New(status.Stopping, history.Self(), "solovip's supervisor process has died, or was killed"))
+	case <-stop.Done():
 	case <-d.bg.Ctx.Done():
 	}
+	if !own.SupervisorDied() {
+		select {
+		case <-own.Orphaned(): // the supervisor has died during the shutdown
+		case <-d.bg.Ctx.Done():
+			return
+		}
+	}
+	history := d.records.Shared
+	history.Note(timeline.New(status.Stopping, history.Self(), "solovip's supervisor process has died, or was killed"))
 }
 
 func (d *daemon) recordRefusedReload() {

@@ -72,6 +72,7 @@ func (d *daemon) serve(ctx context.Context, cancel func(), socket net.Listener) 
 		return err
 	}
 	d.start(socket)
+	d.bg.Go(func() { d.recordCrash(ctx) })
 	endWatch()
 	ended, result := make(chan struct{}), error(nil)
 	d.bg.Work.Go(func() error {
@@ -202,7 +203,6 @@ func (d *daemon) start(socket net.Listener) {
 	d.bg.Go(func() { d.loader.TrySuccessors(d.bg.Ctx, d.opt.TakeOver, d.notifier.Waiting, d.records.Store.Try) })
 	d.sockets.Configure()
 	d.bg.Go(func() { d.records.Shared.Run(d.bg.Ctx) })
-	d.bg.Go(d.recordCrash)
 	d.cluster.Start(d.records.Shared)
 	d.tuneMemory()
 }

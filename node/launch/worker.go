@@ -80,6 +80,7 @@ func touchAtReloads(file string) {
 
 // listen handles the signals of a worker, and the death of its guardian.
 func listen(parent context.Context, link *guardian.Link, log *slog.Logger, dump func(os.Signal)) (context.Context, Wishes) {
+	own.NoteSupervised()
 	own.SpareMemory()
 	ctx, cancel := context.WithCancel(parent)
 	signals := make(chan os.Signal, 16)

@@ -3,10 +3,13 @@ package cluster
 import (
 	"cmp"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/testing/needs"
@@ -85,6 +88,34 @@ func (h *Host) KillSupervisor() {
 	h.tb.Helper()
 	if err := h.daemon.process.Kill(); err != nil {
 		h.tb.Fatal(err)
+	}
+}
+
+// HoldSupervisorsSockets keeps the supervisor's sockets open until the test ends, even if the supervisor is killed. The kernel does the
+// same while one thread of a killed process is still waiting for a disk.
+func (h *Host) HoldSupervisorsSockets() {
+	h.tb.Helper()
+	pid := h.daemon.process.Pid
+	supervisor, err := unix.PidfdOpen(pid, 0)
+	if err != nil {
+		h.tb.Fatal(err)
+	}
+	defer unix.Close(supervisor)
+	links, _ := filepath.Glob("/proc/" + strconv.Itoa(pid) + "/fd/*") // the pattern is valid
+	held := 0
+	for _, link := range links {
+		target, _ := os.Readlink(link) // the supervisor may have closed it meanwhile
+		number, err := strconv.Atoi(filepath.Base(link))
+		if err != nil || !strings.HasPrefix(target, "socket:") {
+			continue
+		}
+		if socket, err := unix.PidfdGetfd(supervisor, number, 0); err == nil {
+			held++
+			h.tb.Cleanup(func() { _ = unix.Close(socket) })
+		}
+	}
+	if held == 0 {
+		h.tb.Fatalf("cannot copy any socket of the supervisor on %s", h.Name)
 	}
 }
 
