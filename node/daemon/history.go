@@ -3,12 +3,14 @@ package daemon
 import (
 	"context"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/solovip/solovip/internal/core/timeline"
 	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/processes"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/status"
@@ -50,15 +52,30 @@ func (d *daemon) recordCrash(stop context.Context) {
 	case <-stop.Done():
 	case <-d.bg.Ctx.Done():
 	}
-	if !own.SupervisorDied() {
-		select {
-		case <-own.Orphaned(): // the supervisor has died during the shutdown
+	if !supervisorDied() {
+		select { // the supervisor may still die during the shutdown
+		case <-own.Orphaned():
 		case <-d.bg.Ctx.Done():
-			return
 		}
 	}
-	history := d.records.Shared
-	history.Note(timeline.New(status.Stopping, history.Self(), "solovip's supervisor process has died, or was killed"))
+	if supervisorDied() {
+		history := d.records.Shared
+		history.Note(timeline.New(status.Stopping, history.Self(), "solovip's supervisor process has died, or was killed"))
+	}
+}
+
+// supervisorDied reports whether the supervisor of this process has died, or is dying.
+//
+// own.Orphaned alone would be too late. The kernel sends a worker SIGTERM when the supervisor's thread that started it has ended. But the
+// worker's socket to the supervisor is closed only after the supervisor's last thread has ended, and the shutdown may be over by then.
+func supervisorDied() bool {
+	select {
+	case <-own.Orphaned():
+		return true
+	default:
+		pid := own.SupervisorPID()
+		return pid != 0 && (processes.Ending(pid) || os.Getppid() != pid)
+	}
 }
 
 func (d *daemon) recordRefusedReload() {
