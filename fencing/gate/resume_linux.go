@@ -59,6 +59,7 @@ func (g *Gate) rebuildKeeping(deadlines map[netip.Addr]time.Time) error {
 	}
 	left := firstDeadline(kept, addrs).Sub(now)
 	if err = g.armTicket(left / 4); err == nil {
+		// Read the clock again: if this process was frozen before it armed the ticket, the ticket ends that much later.
 		err = g.replaceBy(boottime.Now().Add(left/2), kept)
 	}
 	if err != nil {
