@@ -3,7 +3,6 @@ package gate
 import (
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -61,8 +60,8 @@ func TestTablesOfTheNewestRelease(t *testing.T) {
 	released := releasedHolder(t)
 	present := buildHolder(t, "../..")
 	l := newLink(t)
-	clients := map[netip.Addr]string{vip: "10.9.0.2:9000", vip2: "10.9.0.2:9000", vip6: "[fd09::2]:9000"}
-	for a := range clients {
+	vips := []netip.Addr{vip, vip2, vip6}
+	for _, a := range vips {
 		l.hold(a)
 	}
 	for _, step := range []struct {
@@ -70,20 +69,15 @@ func TestTablesOfTheNewestRelease(t *testing.T) {
 		program holderProgram
 		armed   []netip.Addr
 	}{
-		{"before", released, []netip.Addr{vip, vip2, vip6}},
+		{"before", released, vips},
 		{"upgraded", present, []netip.Addr{vip}},
 		{"back", released, []netip.Addr{vip2}},
 	} {
 		step.program.arm(t, step.armed...)
-		for a, client := range clients {
-			dialer := net.Dialer{LocalAddr: &net.UDPAddr{IP: a.AsSlice()}}
-			conn, err := dialer.Dial("udp", client)
-			check(t, err)
-			_, err = conn.Write([]byte("still here"))
-			if sent := err == nil; sent != slices.Contains(step.armed, a) {
-				t.Errorf("%s: %v are armed, and sending from %v returns %v", step.name, step.armed, a, err)
+		for _, a := range vips {
+			if sent := maySend(t, a); sent != slices.Contains(step.armed, a) {
+				t.Errorf("%s: %v are armed, and %v may send: %t", step.name, step.armed, a, sent)
 			}
-			check(t, conn.Close())
 		}
 	}
 }

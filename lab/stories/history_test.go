@@ -172,9 +172,7 @@ func TestHistoryNamesACrash(t *testing.T) {
 	load.Take(t, load.Exclusive)
 	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeQuorum})
 	c.Start()
-	c.N1.KillSupervisor()
-	c.AwaitHolder(c.N2)
-	awaitEvent(c, c.N1, time.Time{}, "the crash", isSupervisorsDeath)
+	crashAndAwaitItsEvent(c)
 }
 
 // The kernel sends the worker SIGTERM as soon as one thread of the supervisor has died, but closes the supervisor's sockets only after the
@@ -184,9 +182,7 @@ func TestHistoryNamesACrashBeforeItsSocketsClose(t *testing.T) {
 	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeQuorum})
 	c.Start()
 	c.N1.HoldSupervisorsSockets()
-	c.N1.KillSupervisor()
-	c.AwaitHolder(c.N2)
-	awaitEvent(c, c.N1, time.Time{}, "the crash", isSupervisorsDeath)
+	crashAndAwaitItsEvent(c)
 }
 
 func TestHistoryDoesNotCallAStopACrash(t *testing.T) {
@@ -199,6 +195,13 @@ func TestHistoryDoesNotCallAStopACrash(t *testing.T) {
 	if !slices.ContainsFunc(story, isStop) || slices.ContainsFunc(story, isSupervisorsDeath) {
 		t.Errorf("after an operator's stop the history of n1 is %+v", story)
 	}
+}
+
+// crashAndAwaitItsEvent kills the supervisor of n1, and waits until n2 holds the VIP and the history of n1 names the crash.
+func crashAndAwaitItsEvent(c *cluster.Cluster) {
+	c.N1.KillSupervisor()
+	c.AwaitHolder(c.N2)
+	awaitEvent(c, c.N1, time.Time{}, "the crash", isSupervisorsDeath)
 }
 
 func isSupervisorsDeath(e status.Event) bool { return strings.Contains(e.Why, "supervisor") }
