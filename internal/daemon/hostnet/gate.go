@@ -33,7 +33,7 @@ func (h *Host) lockGateKeeping(adopted map[string]node.Kept) (err error) {
 	if err == nil && h.Gate == nil {
 		deadlines := map[netip.Addr]time.Time{}
 		for name, kept := range adopted {
-			for _, addr := range executor.Gated(h.claims.Settings().Claims[name].Addresses) {
+			for _, addr := range h.gatedAddresses(name) {
 				deadlines[addr] = kept.Until()
 			}
 		}
@@ -56,7 +56,13 @@ func (h *Host) OpenGate(adopted map[string]node.Kept) (err error) {
 		}
 		return err
 	}
-	if err = h.lockGateKeeping(adopted); err == nil {
+	err = h.lockGateKeeping(adopted)
+	if err == nil {
+		// The clean-up of another claim may have opened the gate already. It then guards only what the previous tables had, and a firewall
+		// may have removed those.
+		err = h.Gate.Guard(h.gatedAddresses(slices.Collect(maps.Keys(adopted))...))
+	}
+	if err == nil {
 		h.armAdopted(adopted)
 		err = h.Hush()
 	}
@@ -64,6 +70,14 @@ func (h *Host) OpenGate(adopted map[string]node.Kept) (err error) {
 		return GateError(s.Node.Mode, err)
 	}
 	return err
+}
+
+// gatedAddresses returns the addresses of these claims that the gate controls.
+func (h *Host) gatedAddresses(claims ...string) (addrs []netip.Addr) {
+	for _, name := range claims {
+		addrs = append(addrs, executor.Gated(h.claims.Settings().Claims[name].Addresses)...)
+	}
+	return addrs
 }
 
 // Armer returns the gate for the executor; nil: there is none.
@@ -96,10 +110,7 @@ func (h *Host) Hush() error {
 	if h.Gate == nil {
 		return nil
 	}
-	var all []netip.Addr
-	for _, name := range slices.Sorted(maps.Keys(h.claims.Settings().Claims)) {
-		all = append(all, executor.Gated(h.claims.Settings().Claims[name].Addresses)...)
-	}
+	all := h.gatedAddresses(slices.Sorted(maps.Keys(h.claims.Settings().Claims))...)
 	// An address of the host's own configuration is here even while another node holds it, so the gate blocks it
 	// completely.
 	return errors.Join(h.Gate.Guard(executor.Gated(h.Placer.Hosts())), h.Gate.Hush(all))
@@ -113,11 +124,7 @@ func (h *Host) armAdopted(adopted map[string]node.Kept) {
 		byDeadline[until] = append(byDeadline[until], name)
 	}
 	arm := func(names ...string) error {
-		var addrs []netip.Addr
-		for _, name := range names {
-			addrs = append(addrs, executor.Gated(h.claims.Settings().Claims[name].Addresses)...)
-		}
-		return h.Gate.Arm(adopted[names[0]].Until(), addrs)
+		return h.Gate.Arm(adopted[names[0]].Until(), h.gatedAddresses(names...))
 	}
 	for _, until := range slices.Sorted(maps.Keys(byDeadline)) {
 		for some := range slices.Chunk(byDeadline[until], executor.ArmTogether) {

@@ -2,11 +2,15 @@ package hostnet
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing/gate"
+	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/node"
 )
 
 // TestGateErrorHasTheRemedy: who has nf_tables is not told to load it.
@@ -14,5 +18,30 @@ func TestGateErrorHasTheRemedy(t *testing.T) {
 	got := GateError(arbiter.ModeLease, fmt.Errorf("%w tables", gate.ErrRefused)).Error()
 	if !strings.HasSuffix(got, "this kernel refuses tables): "+AnotherKernel+", or set fencing { gate lifetime }") {
 		t.Error(got)
+	}
+}
+
+// A firewall removes the gate's tables during a live upgrade, and the new process opens the gate early to clean up another claim. The VIP
+// that it adopts afterwards must still be blocked when its permission ends, even if the process freezes before its first renewal.
+func TestAdoptedVIPIsGuardedWithoutThePreviousTables(t *testing.T) {
+	for name, left := range map[string]time.Duration{"the permission lasts": time.Minute, "the permission has ended": -time.Second} {
+		t.Run(name, func(t *testing.T) {
+			r := newReloading(t)
+			r.load("", "", "")
+			r.claims.Settings().Node.Mode = arbiter.ModeLease
+			r.ip("address add 10.9.0.100/24 dev veth0")
+			r.must(r.LockGate())
+			defer r.gateLock.Close()
+			r.must(r.OpenGate(map[string]node.Kept{"VI_1": {Leased: boottime.Now().Add(left)}}))
+
+			fromVIP := net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP("10.9.0.100")}}
+			conn, err := fromVIP.DialContext(t.Context(), "udp", "10.9.0.2:9000")
+			r.must(err)
+			defer conn.Close()
+			_, err = conn.Write([]byte("still here"))
+			if sent := err == nil; sent != (left > 0) {
+				t.Errorf("with %v of the permission left, sending from the VIP returns the error %v", left, err)
+			}
+		})
 	}
 }
