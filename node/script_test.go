@@ -463,8 +463,9 @@ func (s *scriptRun) peerCommand(p *peerSim, command string, words []string) erro
 }
 
 // peer sets what a peer reports: mode=MODE; silent; mute (answers requests only); alive, dead (according to the
-// mesh); witness; leaving, left; wait=D; via=NAME; promises=yes|no|nothing; takes; list=same|other (the list of members that
-// it uses); and about claim=NAME (VI_1): state, holds, held=D (for so long), guards, stopping, token, priority, barred, has=ADDRESS.
+// mesh); witness; leaving, left; wait=D; via=NAME; promises=yes|no|nothing; voted=TOKEN; takes; list=same|other (the list of
+// members that it uses); and about claim=NAME (VI_1): state, holds, held=D (for so long), guards, stopping, token, priority, barred,
+// has=ADDRESS.
 func (s *scriptRun) peer(p *peerSim, words []string) error {
 	name := s.w.cfg.Claims[0].Name
 	for _, word := range words {
@@ -512,6 +513,8 @@ func (s *scriptRun) peer(p *peerSim, words []string) error {
 			p.via = value
 		case "promises":
 			p.promises = value
+		case "voted": // it has voted for that token before, and says so in each answer to a request for a promise
+			p.voted = arbiter.Token(n)
 		case "takes":
 			p.takes = is
 		case "claim":

@@ -30,6 +30,10 @@ func (s *storing) settle(now time.Time, c *claim) {
 			c.again(replyDue)
 			return
 		}
+		if s.outbidLate(now, c) {
+			s.askAgain(now, c)
+			return
+		}
 		s.abandon(now, c, wording.TokenUsed(c.token))
 	case c.n.cfg.Mode.ByEvidence() && !s.alone(now, c):
 	default:
@@ -67,6 +71,22 @@ func (*storing) alone(now time.Time, c *claim) bool {
 		}
 	}
 	return true
+}
+
+// outbidLate reports whether a voter has answered, after the majority, that it had already voted for this node's token or a higher one,
+// although no holding with such a token is known. Usually that voter remembers this node's own earlier round, which failed.
+func (*storing) outbidLate(now time.Time, c *claim) bool {
+	byMajority := c.n.cfg.Mode == arbiter.ModeQuorum && c.permission.Grant(now).By == arbiter.ByPromises
+	return byMajority && c.permission.Known() < c.token && c.token <= c.permission.Highest()
+}
+
+// askAgain returns to the vote, which goes on with a higher token, just as if the late answer had come in time (S10). If this node gave up
+// the take instead, its release would invite the other nodes, and a handover would end on the wrong node.
+func (*storing) askAgain(now time.Time, c *claim) {
+	c.permission.Free()
+	voting := &idle{}
+	c.enter(now, voting)
+	voting.settle(now, c)
 }
 
 // abandon gives up a take before any address was added.

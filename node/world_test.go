@@ -63,9 +63,10 @@ type peerSim struct {
 	answers  bool   // it answers requests although it sends no reports
 	report   arbiter.Report
 	via      string
-	promises string // how it answers a request for a promise: yes, no or nothing
-	takes    bool   // it says of every claim that it is about to take it
-	priority uint8  // of its adverts; 0: none are sent
+	promises string        // how it answers a request for a promise: yes, no or nothing
+	voted    arbiter.Token // the highest token that it has voted for
+	takes    bool          // it says of every claim that it is about to take it
+	priority uint8         // of its adverts; 0: none are sent
 	lease    *witness.Lease
 	leasing  bool // it renews its lease
 }
@@ -290,6 +291,7 @@ func (w *world) question(r arbiter.Request) {
 		if p.promises == "nothing" {
 			return
 		}
+		a.Token = p.voted
 		if a.Yes, a.Bind = p.promises == "yes", r.Bind; !a.Yes {
 			a.Why = "this node holds the VIP"
 		}
