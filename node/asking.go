@@ -190,7 +190,7 @@ func (c *claim) offeredBy(now time.Time, p *peer, r arbiter.Request) {
 		}
 	}
 	if r.For != "" && r.For != c.n.cfg.Name && r.For != r.From {
-		c.vacancy.from = now.Add(offerFor) // the successor goes first
+		c.vacancy.passOn(now)
 	}
 	c.services.released(now, r)
 	c.permission.Released(now, r)

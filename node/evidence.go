@@ -317,6 +317,9 @@ func (s sight) wish() permission.Wish {
 	if s.claim.want != arbiter.WantNone {
 		w.Stopping = s.peerThat(func(r arbiter.ClaimReport) bool { return r.Guards && !r.Holds }) != ""
 		w.Before = s.ranking().Ahead(s.n.cfg.Name)
+		if s.vacancy.awaitsSuccessor(s.now) {
+			w.Before++
+		}
 	}
 	return w
 }

@@ -22,6 +22,8 @@ type vacancy struct {
 	// dropped is the token with which this node held the claim until its permission expired. It is 0 if that has not happened, or if
 	// another node has held the claim since.
 	dropped arbiter.Token
+	// passedOn is when a peer last released the claim in favour of a third node. It is zero if that has not happened.
+	passedOn time.Time
 }
 
 // vacantAfter is how long all nodes have to report that they do not hold the claim. In an orderly handover, the release that names the
@@ -44,6 +46,18 @@ func (v *vacancy) watch(now time.Time, c *claim, peers []arbiter.Peer) {
 	case v.from.IsZero():
 		v.from = now.Add(vacantAfter)
 	}
+}
+
+// passOn notes that a peer has released the claim in favour of a third node, which is to take it first.
+func (v *vacancy) passOn(now time.Time) {
+	v.from = now.Add(offerFor)
+	v.passedOn = now
+}
+
+// awaitsSuccessor reports whether the last holder has just chosen a third node. This node then lets that node ask for permission first.
+// That matters if this node outranks both, but has left the claim to them since an operator's handover: VRRP would have it ask at once.
+func (v *vacancy) awaitsSuccessor(now time.Time) bool {
+	return !v.passedOn.IsZero() && now.Sub(v.passedOn) < offerFor
 }
 
 // hadHolder reports whether some node has held the claim since this node started. Before that, the node waits for VRRP's timer, so that the
