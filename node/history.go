@@ -330,8 +330,8 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, seen holderSign) {
 	holder, token := seen.name, seen.token
 	began := h.began(now, c, holder)
 	undated := seen.by == byRecord && began.Equal(now) // a record does not say since when
-	if p := h.n.peers.by[t.holder]; p != nil && t.how == endedInOrder &&
-		(p.restarted.After(t.from) || t.start != 0 && max(p.report.Incarnation, permission.LastStart(h.n.keeper, p.name)) > t.start) {
+	restarted := t.how == endedInOrder && h.holderRestarted(t)
+	if restarted {
 		t.how, t.why = endedForCause, wording.HolderRestarted(t.holder)
 	}
 	e := status.Event{What: status.Holds, Claim: c.cfg.Name, Member: holder, Former: t.holder, Token: token, GapMS: -1, Why: t.why.String()}
@@ -348,6 +348,7 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, seen holderSign) {
 		e.Lost, e.Unsure, e.InOrder = !t.let, !t.let || t.froze || deaf || undated || !t.toldAt.IsZero() || between, t.how == endedInOrder || t.how == endedByStop
 		mayPrecedeStart := t.sign.IsZero() && holder != h.n.cfg.Name && began.Equal(now) // an advert does not date the take
 		e.Unsure = e.Unsure || mayPrecedeStart
+		e.AtLeast = restarted && !e.Unsure // the gap counts from the new run's release, but the VIP may have gone with the old run
 	case here && t.vague && longer > 0 && !undated:
 		e.GapMS, e.AtLeast = longer.Milliseconds(), true
 	}
@@ -360,6 +361,17 @@ func (h *history) moved(now time.Time, c *claim, t *tenure, seen holderSign) {
 	if wrong := began.Before(t.toldAt); !wrong || holder != t.holder || began.After(t.gone) { // else the holding has never ended
 		h.add(began, e)
 	}
+}
+
+// holderRestarted reports whether the daemon on the last known holder has started again since this node noticed its holding.
+func (h *history) holderRestarted(t *tenure) bool {
+	p := h.n.peers.by[t.holder]
+	if p == nil {
+		return false
+	}
+	latestStart := max(p.report.Incarnation, permission.LastStart(h.n.keeper, p.name))
+	hasNewRun := t.start != 0 && latestStart > t.start
+	return hasNewRun || p.restarted.After(t.from)
 }
 
 // correct takes back that nobody held the claim, if its holder says that it did.

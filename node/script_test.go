@@ -353,6 +353,9 @@ func (s *scriptRun) events() {
 		}
 		if e.GapMS >= 0 {
 			fmt.Fprintf(&s.text, " gap=%dms", e.GapMS)
+			if e.AtLeast {
+				s.text.WriteString(" or longer")
+			}
 			if e.Lost {
 				s.text.WriteString(" lost")
 			}
