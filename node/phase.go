@@ -34,6 +34,8 @@ func (p Phase) String() string {
 //
 //	idle -> storing -> (preparing ->) adding -> held -> leaving -> releasing -> idle
 //
+// A take that has to ask for a higher token goes from storing straight back to idle.
+//
 // idle.go, taking.go, preparing.go, held.go and leaving.go have one or two phases each, and the transitions out of them.
 type phase interface {
 	is() Phase

@@ -73,8 +73,8 @@ func (*storing) alone(now time.Time, c *claim) bool {
 	return true
 }
 
-// outbidLate reports whether a voter has answered, after the majority, that it had already voted for this node's token or a higher one,
-// although no holding with such a token is known. Usually that voter remembers this node's own earlier round, which failed.
+// outbidLate reports whether a voter has answered, after the majority, that this node's token may already be in use, although no holding
+// with such a token is known here. Usually that voter remembers the token from an earlier round of this node, which failed.
 func (*storing) outbidLate(now time.Time, c *claim) bool {
 	byMajority := c.n.cfg.Mode == arbiter.ModeQuorum && c.permission.Grant(now).By == arbiter.ByPromises
 	return byMajority && c.permission.Known() < c.token && c.token <= c.permission.Highest()

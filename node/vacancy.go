@@ -55,7 +55,8 @@ func (v *vacancy) passOn(now time.Time) {
 }
 
 // awaitsSuccessor reports whether the last holder has just chosen a third node. This node then lets that node ask for permission first.
-// That matters if this node outranks both, but has left the claim to them since an operator's handover: VRRP would have it ask at once.
+// That matters if this node outranks the old holder and its successor, but has stayed a backup since an operator's handover. VRRP would
+// have it ask at once.
 func (v *vacancy) awaitsSuccessor(now time.Time) bool {
 	return !v.passedOn.IsZero() && now.Sub(v.passedOn) < offerFor
 }

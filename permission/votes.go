@@ -300,13 +300,16 @@ func (v *votes) review(now time.Time, want arbiter.Want, do arbiter.Do, w grant.
 		v.failures = 0
 		v.timeout = timeout{}
 	}
-	if !v.ballot.Running() || do == arbiter.Hold {
+	// A node that has won a round with too low a token is permitted, but has to win another round. If that one fails, the votes are useless.
+	permitted := v.ballot.Until().After(now)
+	wonInVain := permitted && v.ballot.Failed(gone)
+	aboutToTake := do == arbiter.Hold && !wonInVain
+	if !v.ballot.Running() || aboutToTake {
 		return
 	}
 	voterFreed := !v.boundTo.IsZero() && !now.Before(v.boundTo) // a member that has refused could vote in a new round
 	// Failed means that so many voters have refused or shut down that the rest cannot win the round.
 	refused := voterFreed || v.ballot.Failed(gone)
-	permitted := v.ballot.Until().After(now)
 	timedOut := !refused && !permitted && v.overdue(now)
 	if timedOut {
 		v.noteTimeout()

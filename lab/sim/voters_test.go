@@ -9,14 +9,14 @@ import (
 	"github.com/solovip/solovip/internal/testing/compute"
 )
 
-// In mode quorum the target of a handover has to win a vote. When the VIP moves between two nodes of lower priority, the node with the
-// highest priority wants it too, and must not win that vote.
+// The target of a handover has to get permission first. When the VIP moves between two nodes of lower priority, the node with the highest
+// priority wants it too, and must not get that permission instead.
 func TestSimHandoverAmongManyVotersReachesItsTarget(t *testing.T) {
 	compute.Take(t)
 	const handovers = 24
 	for _, seed := range compute.Seeds(t, 60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			m := newMeter(t, seed, arbiter.ModeQuorum, setUp{guarded: seed&1 == 0, nodes: 3 + int(seed>>1&1)})
+			m := newMeter(t, seed, permitting[seed>>2&1], setUp{guarded: seed&1 == 0, nodes: 3 + int(seed>>1&1)})
 			for i := range handovers {
 				holder := m.Hosts[i%len(m.Hosts)]
 				target := m.Hosts[(i+1)%len(m.Hosts)]
