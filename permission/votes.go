@@ -300,7 +300,8 @@ func (v *votes) review(now time.Time, want arbiter.Want, do arbiter.Do, w grant.
 		v.failures = 0
 		v.timeout = timeout{}
 	}
-	// A node that has won a round with too low a token is permitted, but has to win another round. If that one fails, the votes are useless.
+	// A node that has won a round with too low a token is permitted, but has to win another round before it can take the claim. If that
+	// round fails, the votes are of no use.
 	permitted := v.ballot.Until().After(now)
 	wonInVain := permitted && v.ballot.Failed(gone)
 	aboutToTake := do == arbiter.Hold && !wonInVain
