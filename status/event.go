@@ -17,8 +17,8 @@ type Event struct {
 	Former string        `json:"former,omitempty"` // the holder before
 	Token  arbiter.Token `json:"token,omitempty"`
 	GapMS  int64         `json:"gap_ms"` // how long nobody held the claim; -1: not known, or the event is about something else
-	// AtLeast says that nobody may have held the claim for longer than GapMS: this node did not run all the time, or the former holder's
-	// daemon had died before its next run released the claim.
+	// AtLeast says that GapMS is only a lower bound. Either this node did not run all the time, or the former holder's daemon died, and the
+	// gap counts only from when its next run released the claim.
 	AtLeast bool `json:"gap_at_least,omitempty"`
 	// Unsure says that a holder which this node did not hear may have served for a part of the time, or all of it.
 	Unsure bool `json:"unsure,omitempty"`
