@@ -92,20 +92,22 @@ func (t *Claims) resume() bool {
 }
 
 // reconfigure returns the event that tells the node which claims to run. A claim that has to wait is left out, unless it is already running
-// and will resume later. Such a claim is listed with its old settings, because the node would release a claim that is missing.
+// and will resume later. Such a claim is listed with its old settings, because the node would release a claim that is missing. Call resume
+// first: it alone decides when a running claim gets its new settings, so that the node and the executor always have the same ones.
 func (t *Claims) reconfigure() node.Reconfigure {
 	ev := node.Reconfigure{Members: t.present.Node.Members, Timing: t.present.Node.Timing, Parting: t.present.Node.Parting}
 	users := t.users(nil)
 	t.waiting = false
 	for _, cfg := range t.present.Node.Claims {
 		c := t.Claim(cfg.Name)
-		goesOn := c.retired && c.config.Same(cfg)
-		if !users.block(cfg) && (!goesOn || !t.migrating(c)) {
-			ev.Claims = append(ev.Claims, cfg)
-			continue
-		}
-		if t.waiting = true; goesOn {
+		switch {
+		case c.retired && c.config.Same(cfg):
+			t.waiting = true
 			ev.Claims = append(ev.Claims, c.config)
+		case users.block(cfg):
+			t.waiting = true
+		default:
+			ev.Claims = append(ev.Claims, cfg)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.instances)) {

@@ -94,6 +94,37 @@ func TestGroupWaitsForItsNewMember(t *testing.T) {
 	has("afterwards", h.do(), 2)
 }
 
+// TestGroupGetsItsSettingsTogetherWithTheNode renames a held group. Before the move is over, a second reload restores the old name and
+// removes an instance. If the node learned of that removal earlier than the executor, it would tell the others that the instance's address
+// is free, while the executor kept the address on the host. The order of the two names must not matter.
+func TestGroupGetsItsSettingsTogetherWithTheNode(t *testing.T) {
+	for old, renamed := range map[string]string{"A": "B", "B": "A"} {
+		of := func(name string, members ...string) *settings.Settings {
+			return conftest.Settings(t, "vrrp_sync_group "+name+" {\n group {\n"+strings.Join(members, "\n")+"\n }\n}\n", members...)
+		}
+		h := newHost(of(old, "VI_1", "VI_2"))
+		bothHave := func(when string, got []node.Event, want int) {
+			t.Helper()
+			told := 0
+			for _, ev := range got {
+				if r, is := ev.(node.Reconfigure); is && len(r.Claims) == 1 {
+					told = len(r.Claims[0].Instances)
+				}
+			}
+			if kept := len(h.Claims.Claim(old).Settings.Addresses); told != want || kept != want {
+				t.Errorf("%s, %s: the node has %d instances and the executor %d addresses, want %d", old, when, told, kept, want)
+			}
+		}
+		h.Reload(of(renamed, "VI_1", "VI_2"), []node.Move{{Instance: "VI_1", From: old, To: renamed}, {Instance: "VI_2", From: old, To: renamed}})
+		h.do()
+		h.do(node.Begin{Claim: renamed})
+
+		h.Reload(of(old, "VI_1"), nil)
+		bothHave("while the renamed group is released", h.do(), 2)
+		bothHave("afterwards", h.do(node.End{Claim: renamed}), 1)
+	}
+}
+
 // TestResultsEndWithTheirClaim replaces a claim by one of the same name while work for the old one is still running.
 func TestResultsEndWithTheirClaim(t *testing.T) {
 	h := newHost(conftest.Settings(t, "", "VI_1", "VI_2"))
