@@ -31,6 +31,7 @@ type Claim struct {
 	config  node.ClaimConfig   // the node's view of Settings
 	from    *settings.Settings // the whole configuration from which Settings and config come
 	retired bool               // it still runs by the settings from before a reload
+	leaving bool               // its release has begun, but has not succeeded yet
 	ungated error              // why the last attempt to arm its gate failed; while this is set, nothing is acquired
 }
 

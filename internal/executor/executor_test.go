@@ -174,3 +174,30 @@ func TestOrderOfEffects(t *testing.T) {
 		}
 	}
 }
+
+// TestNoRepairDuringARelease lets a release fail halfway. The resources that are already gone look as if another program had removed
+// them, but must not come back, because the gate may have forgotten the addresses by then.
+func TestNoRepairDuringARelease(t *testing.T) {
+	for _, failing := range []string{"-last", "remove", "-first"} {
+		h, until := newHost(conftest.Settings(t, "", "A")), time.Unix(103, 0)
+		take := []node.Action{node.ArmGate{Claim: "A", Until: until}, node.AddAddresses{Claim: "A", Until: until}}
+		repairs := func() string {
+			h.calls = nil
+			h.Repair([]string{"A"})
+			return strings.Join(h.calls, ", ")
+		}
+		h.do(take...)
+		h.fails = map[string]error{failing: errors.New("refused")}
+		h.do(node.ShutGate{Claim: "A"}, node.RemoveAddresses{Claim: "A"})
+		if got := repairs(); got != "" {
+			t.Errorf("after %s has failed, a repair calls %s", failing, got)
+		}
+
+		h.fails = nil
+		h.do(node.RemoveAddresses{Claim: "A"})
+		h.do(take...)
+		if got, want := repairs(), "+first, add, +last"; got != want {
+			t.Errorf("when the claim is held again, a repair calls %q, want %q", got, want)
+		}
+	}
+}

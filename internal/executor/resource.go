@@ -146,11 +146,15 @@ func (x *Executor) acquire(a node.AddAddresses) error {
 }
 
 // Repair acquires the resources of held claims again. Call it when another program has changed them, for example by deleting a VIP. It
-// queues an event for the node only if a repair fails.
+// queues an event for the node only if a repair fails. A claim whose release has failed halfway still counts as held, but is not repaired,
+// because that would bring back what the release has already removed.
 func (x *Executor) Repair(claims []string) {
 	for _, name := range claims {
 		x.Clock.Beat() // each repair may be slow, because it may read all addresses of the interface
 		c := x.Claims.Claim(name)
+		if c.leaving {
+			continue
+		}
 		err := x.acquire(node.AddAddresses{Claim: name, Until: c.Until, Without: c.Without})
 		// If the interface is gone, the node is about to learn that from an event of its own.
 		if err != nil && !errors.Is(err, vip.ErrInterface) {
@@ -188,12 +192,14 @@ func (x *Executor) part(c *Claim) {
 // release removes the resources of a claim in reverse order, verifies that they are gone, and tells the node the result. If one cannot be
 // removed, the claim stays held and stays in the journal, and the node asks again.
 func (x *Executor) release(c *Claim) {
+	c.leaving = true
 	for _, r := range slices.Backward(x.resources) {
 		if err := r.Release(c); err != nil {
 			x.Post(node.AddressesDone{Claim: c.Name, Err: err})
 			return
 		}
 	}
+	c.leaving = false
 	c.Held, c.Until, c.Without = false, time.Time{}, nil
 	x.Journal.Forget(c.Name)
 	var err error
