@@ -15,7 +15,7 @@ import (
 type things struct {
 	has  map[string]string   // by claim: what this node has by it, or is about to have
 	in   map[string][]string // by thing: the claims whose records list it
-	ours map[string]string   // by thing: the claim that has it in this node's configuration
+	ours map[string][]string // by claim: its things in this node's configuration; while a reload moves a thing, two claims have it
 
 	// overtaken has, by claim, the holder of a record that was ended for it. That may have happened in an earlier Swap than the take.
 	overtaken map[string]string
@@ -26,15 +26,15 @@ type things struct {
 }
 
 func newThings() things {
-	return things{has: map[string]string{}, in: map[string][]string{}, ours: map[string]string{}, overtaken: map[string]string{}}
+	return things{has: map[string]string{}, in: map[string][]string{}, ours: map[string][]string{}, overtaken: map[string]string{}}
 }
 
 // Consists sets which things the claim has in this node's configuration; none: the claim is not configured any more.
 func (l *Lease) Consists(claim string, of []string) {
 	t := &l.things
-	maps.DeleteFunc(t.ours, func(_, in string) bool { return in == claim })
-	for _, thing := range of {
-		t.ours[thing] = claim
+	t.ours[claim] = slices.Clone(of)
+	if len(of) == 0 {
+		delete(t.ours, claim)
 	}
 	t.known = false
 	l.Has(claim, of)
@@ -127,9 +127,11 @@ func (l *Lease) Differ() bool {
 		return t.differ
 	}
 	t.known, t.differ = true, false
-	for thing, claims := range t.in {
-		ours, is := t.ours[thing]
-		t.differ = t.differ || is && slices.ContainsFunc(claims, func(claim string) bool { return claim != ours && !l.claims[claim].Record.Released })
+	for ours, things := range t.ours {
+		heldUnderOtherName := func(claim string) bool { return claim != ours && !l.claims[claim].Record.Released }
+		for _, thing := range things {
+			t.differ = t.differ || slices.ContainsFunc(t.in[thing], heldUnderOtherName)
+		}
 	}
 	return t.differ
 }

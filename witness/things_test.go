@@ -53,6 +53,25 @@ func TestOneAddressUnderTwoNames(t *testing.T) {
 	}
 }
 
+// TestOtherNameCountsDuringARenaming renames n2's claim to the name under which n1 holds the address. Until its old claim has ended, n2
+// has the address in both, and the old one must still leave it to n1.
+func TestOtherNameCountsDuringARenaming(t *testing.T) {
+	b := newBench(t, "n1", "n2")
+	n2, address := b.leases["n2"], []string{"10.0.0.100"}
+	b.leases["n1"].Consists("web", address)
+	n2.Consists("shop", address)
+	b.take("n1", "web")
+	b.observe("n2")
+	n2.Consists("web", address)
+	if !n2.Differ() {
+		t.Error("n1's record does not count for n2's old claim")
+	}
+	n2.Consists("shop", nil)
+	if n2.Differ() {
+		t.Error("the names still differ after n2's old claim has ended")
+	}
+}
+
 // TestNoOtherNamesAtANewStore: the records that showed another name are gone with the old store.
 func TestNoOtherNamesAtANewStore(t *testing.T) {
 	b := newBench(t, "n1", "n2")
