@@ -176,7 +176,7 @@ func TestOrderOfEffects(t *testing.T) {
 }
 
 // TestNoRepairDuringARelease lets a release fail halfway. The resources that are already gone look as if another program had removed
-// them, but must not come back, because the gate may have forgotten the addresses by then.
+// them, but must not come back, because the node is giving the claim up.
 func TestNoRepairDuringARelease(t *testing.T) {
 	for _, failing := range []string{"-last", "remove", "-first"} {
 		h, until := newHost(conftest.Settings(t, "", "A")), time.Unix(103, 0)
