@@ -108,7 +108,7 @@ func (r *rules) action(now time.Time, a Action) string {
 		switch {
 		case a.Always:
 			return ""
-		case !c.on || !c.armed:
+		case !a.Before && (!c.on || !c.armed):
 			return "guards started where the claim is not held"
 		case r.cfg.Mode != arbiter.ModeVRRP && a.Token > c.stored:
 			return fmt.Sprintf("guards started with token %d, stored is %d", a.Token, c.stored)

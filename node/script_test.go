@@ -45,7 +45,8 @@ import (
 //	mended [always]            an operator has started it again
 //	fail | slow | works EFFECT [TEXT | D]   store, add, remove, start, stop, reference, watchdog
 //	                           agent (fail: it does not show the node off), seeing (fail: these guards are blind)
-//	                           (slow: its shortest timeout), pet; slow witness: replies come that much later than the watch
+//	                           (slow: its shortest timeout), pet; slow witness: replies come that much later than the watch;
+//	                           slow watch: the watch comes that much later than usual
 //	pretimeout D               the watchdog warns the kernel that long before the reset
 //	script NAME up | down, link NAME up | down
 //	station [MAC [proxy]]      from now on that device (or none) answers probes; proxy: for every address

@@ -324,7 +324,7 @@ func (w *world) watch() {
 		return
 	}
 	o := w.store.observe()
-	w.after(time.Millisecond, func() { w.step(WitnessSeen{Observation: o}) })
+	w.after(time.Millisecond+w.slow["watch"], func() { w.step(WitnessSeen{Observation: o}) })
 	for _, name := range slices.Sorted(maps.Keys(w.peers)) {
 		if p := w.peers[name]; p.leasing {
 			p.lease.Observe(w.now, o)
