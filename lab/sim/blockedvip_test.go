@@ -60,6 +60,26 @@ func TestSimANodeThatBlockedTheVIPStaysUnproven(t *testing.T) {
 	}
 }
 
+// A script may hand the VIP over as soon as the status says DOWN, before the holder has made another request of its own.
+func TestSimAPromptHandoverMarksTheNodeThatBlockedTheVIP(t *testing.T) {
+	for seed := range uint64(5) {
+		m := newMeter(t, seed, arbiter.ModeLease, byURL)
+		setFirewall(m.n1, true)
+		for waited := time.Duration(0); statusOf(m.n1).Verdict != health.Down; waited += time.Millisecond {
+			if waited > time.Minute {
+				m.failf("seed %d: the firewall is not noticed", seed)
+			}
+			m.pass(time.Millisecond)
+		}
+		m.n1.HandOver()
+		m.servesAfter(15*time.Second, m.n2)
+		m.pass(10 * time.Second)
+		if !m.n1.RemembersFailure() {
+			m.failf("seed %d: n1 has forgotten that the VIP did not answer there", seed)
+		}
+	}
+}
+
 func TestSimOtherFailedTriesMarkNoNode(t *testing.T) {
 	for name, play := range map[string]func(*meter){
 		"the firewall was repaired before the handover": func(m *meter) {
