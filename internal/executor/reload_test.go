@@ -115,7 +115,8 @@ func TestGroupGetsItsSettingsTogetherWithTheNode(t *testing.T) {
 				t.Errorf("%s, %s: the node has %d instances and the executor %d addresses, want %d", old, when, told, kept, want)
 			}
 		}
-		h.Reload(of(renamed, "VI_1", "VI_2"), []node.Move{{Instance: "VI_1", From: old, To: renamed}, {Instance: "VI_2", From: old, To: renamed}})
+		moves := []node.Move{{Instance: "VI_1", From: old, To: renamed}, {Instance: "VI_2", From: old, To: renamed}}
+		h.Reload(of(renamed, "VI_1", "VI_2"), moves)
 		h.do()
 		h.do(node.Begin{Claim: renamed})
 
