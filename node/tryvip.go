@@ -334,11 +334,11 @@ func (s claimView) vipRelief() (to string, why readiness.Finding) {
 // no answer, and the suspicion is dropped.
 func (c *claim) endVIPTrial(now time.Time) {
 	s := c.at(now)
-	if silent := s.silentVIPs(); len(silent) > 0 {
-		c.damping.FailVIP(now, vipFinding(silent[0]).String())
-	}
 	// A backup may have reported a failure since this holder's last request, and an operator may be reacting to just that report.
 	c.watchBackupsTries(now)
+	if silent := s.silentVIPs(); len(silent) > 0 {
+		c.damping.FailVIP(now, vipFinding(silent[0]).String()) // this replaces the suspicion
+	}
 	isExplained := func(check healthcheck.Check) bool { return check.TriesVIP() && !s.holdingToTry(check).Own }
 	if slices.ContainsFunc(c.cfg.Checks, isExplained) {
 		c.damping.SuspectVIP("")

@@ -80,6 +80,18 @@ func TestSimAPromptHandoverMarksTheNodeThatBlockedTheVIP(t *testing.T) {
 	}
 }
 
+// If the VIP did not answer its holder either, another move would end a second outage. So that node does get its failback.
+func TestSimASilentVIPIsNotMistakenForABlockedOne(t *testing.T) {
+	m := newMeter(t, 1, arbiter.ModeLease, byURL)
+	m.pass(10 * time.Second)
+	setDeaf(m.n1, true)
+	m.await(40*time.Second, "n2")
+	m.pass(20 * time.Second)
+	m.says(m.n1, "connection refused")
+	setDeaf(m.n1, false)
+	m.servesAfter(62*time.Minute, m.n1)
+}
+
 func TestSimOtherFailedTriesMarkNoNode(t *testing.T) {
 	for name, play := range map[string]func(*meter){
 		"the firewall was repaired before the handover": func(m *meter) {
