@@ -52,6 +52,8 @@ type Placer struct {
 	pauseEnd time.Time
 	places   places
 	held     map[string]*held
+	// outdated has the addresses that a held claim wants, if a reload may have taken some of them from it. See outdated.go.
+	outdated map[string][]holding.Address
 	// strays are addresses that this process added and no longer looks after, with the name of their interface. That may have been
 	// renamed with the address on it: then the kernel reports the address under the new name.
 	strays  map[netip.Prefix]string
@@ -81,7 +83,7 @@ type held struct {
 func New(cfg Config) *Placer {
 	return &Placer{
 		Config: cfg, places: places{log: cfg.Log, inherited: cfg.Inherited}, held: map[string]*held{}, strays: map[netip.Prefix]string{},
-		narrow: map[string][]netip.Prefix{}, indexes: map[string]int{},
+		narrow: map[string][]netip.Prefix{}, indexes: map[string]int{}, outdated: map[string][]holding.Address{},
 	}
 }
 
@@ -97,6 +99,7 @@ func (pl *Placer) Hold(claim string, want []holding.Address, lifetime func() tim
 		h = &held{}
 		pl.held[claim] = h
 	}
+	pl.noteWanted(claim, want)
 	whole := len(h.addresses) > 0 && pl.stands(claim, want)
 	want = pl.Wanted(claim, want)
 	h.lifetime = func() time.Duration { return pl.lifetimeOf(lifetime(), len(want)) }
@@ -104,6 +107,7 @@ func (pl *Placer) Hold(claim string, want []holding.Address, lifetime func() tim
 		if err := pl.Record(claim, union(h.addresses, want)); err != nil {
 			return err
 		}
+		pl.places.lend(claim, want)
 		pl.places.put(want, true)
 		pl.beginPause()
 		for _, a := range want {
@@ -168,6 +172,9 @@ func (pl *Placer) Extend(claims []Extension) map[string]bool {
 	}
 	all, extended := pl.extensions[:0], pl.extended
 	for _, c := range claims {
+		if _, is := pl.outdated[c.Claim]; is {
+			pl.noteWanted(c.Claim, c.Want)
+		}
 		if c.For <= 0 || !pl.stands(c.Claim, c.Want) {
 			continue
 		}
@@ -360,6 +367,11 @@ func (pl *Placer) carryOut(claim string, h *held, want []holding.Address, steps 
 	for _, a := range want {
 		wanted[a.Place()] = true
 	}
+	unwanted := slices.DeleteFunc(slices.Clone(h.addresses), func(a holding.Address) bool { return wanted[a.Place()] })
+	passed, err := pl.passOn(claim, pl.Answers(claim, unwanted))
+	if err != nil {
+		return err
+	}
 	defer pl.bridge(steps, there, h.lifetime())()
 	var gone []holding.Address
 	for _, s := range steps {
@@ -376,7 +388,7 @@ func (pl *Placer) carryOut(claim string, h *held, want []holding.Address, steps 
 			continue
 		}
 		dropped := !wanted[s.Place()]
-		if dropped && pl.heldByAnother(claim, s.Place()) {
+		if passed[s.Place()] || (dropped && pl.heldByAnother(claim, s.Place())) {
 			continue
 		}
 		if err := pl.Kernel.Remove(s.Address); err != nil {
@@ -438,8 +450,8 @@ func (pl *Placer) heldByAnother(claim string, place holding.Place) bool {
 }
 
 // Drop removes the given addresses of a claim, and everything else that Hold added for it, with any prefix length.
-// The host's own addresses stay, and so do those that a reload has moved to another held claim. Without an error,
-// the kernel has confirmed that nothing is left, and Drop returns the addresses that are off.
+// The host's own addresses stay, and so do those that another held claim has too, because of a reload. Without an
+// error, the kernel has confirmed that nothing is left, and Drop returns the addresses that are off.
 func (pl *Placer) Drop(claim string, addrs []holding.Address) ([]holding.Address, error) {
 	all := addrs
 	if h := pl.held[claim]; h != nil {
@@ -448,14 +460,20 @@ func (pl *Placer) Drop(claim string, addrs []holding.Address) ([]holding.Address
 			pl.strays[a.Prefix] = a.Interface
 		}
 	}
+	delete(pl.outdated, claim)
 	all = pl.Answers(claim, all)
+	passed, err := pl.passOn(claim, all)
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(a holding.Address) bool { return passed[a.Place()] })
 	pl.places.put(all, false)
 	var errs []error
 	for _, a := range all {
 		pl.Beat()
 		errs = append(errs, pl.remove(a))
 	}
-	err := errors.Join(errs...)
+	err = errors.Join(errs...)
 	if err == nil {
 		delete(pl.held, claim)
 	}

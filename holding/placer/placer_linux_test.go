@@ -449,6 +449,36 @@ func TestMovedToAnotherClaim(t *testing.T) {
 	}
 }
 
+// TestLastClaimRemovesAnAddressOfThePast renames a held claim. Before the old claim has ended, a second reload restores its name and removes
+// an address. Both claims still have that address, and it has to go when the second of them gives it up, whichever that is.
+func TestLastClaimRemovesAnAddressOfThePast(t *testing.T) {
+	for _, renamedEndsFirst := range []bool{true, false} {
+		h := newHost(t, false, "10.9.0.100/24", "10.9.0.101/24")
+		both := h.want
+		h.hold()
+		must(t, h.placer.Configure([]Claim{{Name: "WEB", Instances: []Instance{{Name: "VI_1", Addresses: both}}}}, nil, true))
+		must(t, h.placer.Hold("WEB", both, fiveSeconds))
+		h.hold()
+		h.configure(false, "10.9.0.100/24")
+
+		if !renamedEndsFirst {
+			h.hold()
+		}
+		_, err := h.placer.Drop("WEB", both)
+		must(t, err)
+		if renamedEndsFirst {
+			must(t, h.placer.Hold("VI_1", both, fiveSeconds))
+		}
+		h.hold()
+
+		there, err := h.kernel.Entries("veth0") // at once, because the address would also expire by itself
+		must(t, err)
+		if len(there) != 2 || there[1].Prefix != both[0].Prefix {
+			t.Errorf("the renamed claim ends first: %t; veth0 has %v", renamedEndsFirst, there)
+		}
+	}
+}
+
 // TestIPv6: IPv6 addresses are added, restored and removed like IPv4 addresses.
 func TestIPv6(t *testing.T) {
 	h := newHost(t, false, "10.9.0.100/24", "fd09::100/64 label")

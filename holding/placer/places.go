@@ -78,6 +78,7 @@ func (pl *Placer) Configure(claims []Claim, left []holding.Address, owns bool) e
 		candidates = nil
 	}
 	free := pl.places.replace(next, of, candidates, left)
+	pl.markOutdated()
 	pl.subnets = subnetsOf(claims)
 	for iface, there := range listed {
 		pl.warnNarrow(iface, there)

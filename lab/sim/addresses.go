@@ -138,3 +138,32 @@ func (d *daemon) changed(ev vip.Event) {
 		d.exec.Repair(look)
 	})
 }
+
+// reloadSettles is longer than an instance takes to move to another claim.
+const reloadSettles = 20 * time.Second
+
+// checkStrays is called when the daemon has nothing left to do. After a reload has changed the groups, each address that the host answers
+// for has to belong to a held claim, and has to be behind the gate. Otherwise the host would still answer when another node takes the
+// address. This shows such a fault much more often than waiting for another node to do so.
+func (d *daemon) checkStrays() {
+	h, w := d.host, d.host.world
+	changesGroups := w.Shape.Renames || w.Shape.Regroups
+	if !changesGroups || w.Now >= d.watchedUntil || h.trouble.kernelFails || !w.Check.Fine() {
+		return
+	}
+	var wanted []netip.Addr
+	for c := range d.exec.Claims.Held() {
+		wanted = append(wanted, executor.Gated(c.Addresses())...)
+	}
+	for claim := range h.kernel {
+		for i, a := range w.Shape.addresses(claim) {
+			switch {
+			case !h.answersFor(claim, i):
+			case !slices.Contains(wanted, a):
+				w.problem(OneHolder, "%s answers for %v, which none of its claims has", h.Name, a)
+			case w.Shape.permits() && !h.kernel[claim].addrs[i].guarded:
+				w.problem(OneHolder, "%s answers for %v without a gate", h.Name, a)
+			}
+		}
+	}
+}

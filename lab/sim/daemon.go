@@ -38,6 +38,9 @@ type daemon struct {
 	// reloads counts down the effects until the configuration changes; 0: it does not change.
 	reloads int
 
+	// watchedUntil is how long checkStrays goes on after the last reload.
+	watchedUntil time.Duration
+
 	placer *placer.Placer
 	tests  hostTests
 
@@ -176,6 +179,7 @@ func (d *daemon) run() {
 	}
 	d.busy = false
 	if d.runs() {
+		d.checkStrays()
 		d.schedule(d.node.Deadline())
 	}
 }

@@ -57,6 +57,7 @@ func (h *Host) reload() {
 			}
 		}
 		d.detail("<-", next.Node)
+		d.watchedUntil = h.world.Now + reloadSettles
 		d.exec.Reload(next, node.Moves(d.node, next.Node.Claims))
 		d.configurePlacer()
 		d.measure()

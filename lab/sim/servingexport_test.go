@@ -34,6 +34,15 @@ func (h *Host) LackVIP(lacks bool) {
 	h.reload()
 }
 
+// EditGroup reloads a file in which the sync group has its other name or not, and lacks its second instance or not.
+func (h *Host) EditGroup(renamed, slim bool) {
+	h.renamed, h.slim = renamed, slim
+	h.reload()
+}
+
+// AnswersFor reports whether the host answers for one of the first claim's addresses.
+func (h *Host) AnswersFor(number int) bool { return h.answersFor(0, number) }
+
 // SetStandby has the operator begin or end standby mode.
 func (h *Host) SetStandby(on bool) { h.setStandby(on) }
 
