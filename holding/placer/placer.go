@@ -82,7 +82,8 @@ type held struct {
 // New returns a Placer that does not hold any claim yet.
 func New(cfg Config) *Placer {
 	return &Placer{
-		Config: cfg, places: places{log: cfg.Log, inherited: cfg.Inherited}, held: map[string]*held{}, strays: map[netip.Prefix]string{},
+		Config: cfg, held: map[string]*held{}, strays: map[netip.Prefix]string{},
+		places: places{log: cfg.Log, inherited: cfg.Inherited, former: map[holding.Place]netip.Prefix{}},
 		narrow: map[string][]netip.Prefix{}, indexes: map[string]int{}, outdated: map[string][]holding.Address{},
 	}
 }
@@ -451,7 +452,8 @@ func (pl *Placer) heldByAnother(claim string, place holding.Place) bool {
 
 // Drop removes the given addresses of a claim, and everything else that Hold added for it, with any prefix length.
 // The host's own addresses stay, and so do those that another held claim has too, because of a reload. Without an
-// error, the kernel has confirmed that nothing is left, and Drop returns the addresses that are off.
+// error, the kernel has confirmed that nothing is left, and Drop returns the addresses that may leave the gate:
+// those that are off, and the host's own that are no longer in the configuration.
 func (pl *Placer) Drop(claim string, addrs []holding.Address) ([]holding.Address, error) {
 	all := addrs
 	if h := pl.held[claim]; h != nil {
@@ -477,7 +479,11 @@ func (pl *Placer) Drop(claim string, addrs []holding.Address) ([]holding.Address
 	if err == nil {
 		delete(pl.held, claim)
 	}
-	return slices.Collect(pl.places.wanted(slices.Values(all))), err
+	staysInGate := func(a holding.Address) bool {
+		at := pl.places.get(a.Place())
+		return at.claim != "" && at.host.IsValid()
+	}
+	return slices.DeleteFunc(all, staysInGate), err
 }
 
 // remove removes the address with any prefix length, except for the host's own entry.

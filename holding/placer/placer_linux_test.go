@@ -292,6 +292,21 @@ func TestOwnAddress(t *testing.T) {
 	}
 }
 
+// TestOwnAddressOutlastsItsInstance removes an address owner's instance by a reload. Its claim is extended and released with the old
+// settings afterwards, and must leave the host's address alone. The address has to leave the gate, though, because it is no VIP any more.
+func TestOwnAddressOutlastsItsInstance(t *testing.T) {
+	h := newHost(t, true, "10.9.0.1/24", "10.9.0.100/24")
+	h.hold()
+	must(t, h.placer.Configure(nil, nil, true))
+	h.hold()
+	off, err := h.placer.Drop("VI_1", h.want)
+	must(t, err)
+	h.until("10.9.0.1/24*")
+	if !slices.Contains(off, h.want[0]) {
+		t.Errorf("only %v may leave the gate", off)
+	}
+}
+
 // TestOwnAddressWithAnotherLength: somebody adds the host's own address a second time. The host keeps the first one.
 func TestOwnAddressWithAnotherLength(t *testing.T) {
 	h := newHost(t, false, "10.9.0.1/32")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -22,6 +23,9 @@ type places struct {
 	mu  sync.Mutex // guards the fields below
 	all map[holding.Place]*placed
 	of  map[string][]holding.Address // by instance
+	// former has the host's own addresses that a reload has taken out of the configuration. A claim that still runs with its old settings
+	// lists them, and must neither add nor remove them.
+	former map[holding.Place]netip.Prefix
 	// inherited is Config.Inherited, until the first configuration.
 	inherited []holding.Address
 }
@@ -102,8 +106,10 @@ func (p *places) replace(next map[holding.Place]*placed, of map[string][]holding
 			next[place] = old
 		} else if old.host.IsValid() {
 			free = append(free, old.want)
+			p.former[place] = old.host
 		}
 	}
+	maps.DeleteFunc(p.former, func(place holding.Place, _ netip.Prefix) bool { return next[place] != nil })
 	added := map[holding.Address]bool{}
 	for _, a := range left {
 		added[holding.Address{Prefix: a.Prefix, Interface: a.Interface}] = true
@@ -127,14 +133,14 @@ func (p *places) replace(next map[holding.Place]*placed, of map[string][]holding
 	return free
 }
 
-// get returns what is known about a place; the zero placed if it is not in the configuration.
+// get returns what is known about a place. If it is not in the configuration, the result has no claim.
 func (p *places) get(place holding.Place) placed {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if at := p.all[place]; at != nil {
 		return *at
 	}
-	return placed{}
+	return placed{host: p.former[place]}
 }
 
 // put records that this process is about to add the addresses, or that they are off.
