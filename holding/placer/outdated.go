@@ -14,11 +14,52 @@ import (
 // as an address that neither the Placer nor the gate knows, and nothing would remove it afterwards. So an address is removed only by the
 // last held claim that wants it.
 
+// outdated has the addresses that held claims want, for those claims from which a reload may have taken some. The index by place keeps the
+// release of a thousand such claims from taking quadratic time.
+type outdated struct {
+	byClaim map[string][]holding.Address
+	byPlace map[holding.Place][]wish
+}
+
+// wish says that a claim wants an address.
+type wish struct {
+	claim   string
+	address holding.Address
+}
+
+func newOutdated() outdated {
+	return outdated{byClaim: map[string][]holding.Address{}, byPlace: map[holding.Place][]wish{}}
+}
+
+func (o outdated) has(claim string) bool {
+	_, known := o.byClaim[claim]
+	return known
+}
+
+func (o outdated) set(claim string, want []holding.Address) {
+	o.forget(claim)
+	o.byClaim[claim] = want
+	for _, a := range want {
+		o.byPlace[a.Place()] = append(o.byPlace[a.Place()], wish{claim, a})
+	}
+}
+
+func (o outdated) forget(claim string) {
+	for _, a := range o.byClaim[claim] {
+		place := a.Place()
+		o.byPlace[place] = slices.DeleteFunc(o.byPlace[place], func(w wish) bool { return w.claim == claim })
+		if len(o.byPlace[place]) == 0 {
+			delete(o.byPlace, place)
+		}
+	}
+	delete(o.byClaim, claim)
+}
+
 // markOutdated is called at a reload. Until a held claim says otherwise, it is assumed to want the addresses that it has.
 func (pl *Placer) markOutdated() {
 	for claim, h := range pl.held {
-		if _, known := pl.outdated[claim]; !known {
-			pl.outdated[claim] = h.addresses
+		if !pl.outdated.has(claim) {
+			pl.outdated.set(claim, h.addresses)
 		}
 	}
 }
@@ -30,35 +71,26 @@ func (pl *Placer) noteWanted(claim string, want []holding.Address) {
 		return at.claim != claim || at.past
 	}
 	if slices.ContainsFunc(want, notItsOwn) {
-		pl.outdated[claim] = want
+		pl.outdated.set(claim, want)
 		return
 	}
-	delete(pl.outdated, claim)
+	pl.outdated.forget(claim)
 }
 
 // passOn takes the addresses that a claim gives up. Those that another held claim still wants become that claim's, and passOn returns
 // their places.
-func (pl *Placer) passOn(from string, addrs []holding.Address) (passed map[holding.Place]bool, err error) {
-	if len(pl.outdated) == 0 || len(addrs) == 0 {
-		return nil, nil
-	}
-	leaving := map[holding.Place]bool{}
+func (pl *Placer) passOn(from string, addrs []holding.Address) (map[holding.Place]bool, error) {
+	wantedBy := map[string][]holding.Address{}
 	for _, a := range addrs {
-		leaving[a.Place()] = true
-	}
-	passed = map[holding.Place]bool{}
-	for _, to := range slices.Sorted(maps.Keys(pl.outdated)) {
-		var shared []holding.Address
-		for _, a := range pl.outdated[to] {
-			if to != from && leaving[a.Place()] {
-				shared = append(shared, a)
+		for _, w := range pl.outdated.byPlace[a.Place()] {
+			if w.claim != from {
+				wantedBy[w.claim] = append(wantedBy[w.claim], w.address)
 			}
 		}
-		shared = slices.Collect(pl.places.wanted(slices.Values(shared)))
-		if len(shared) == 0 {
-			continue
-		}
-		h := pl.held[to]
+	}
+	passed := map[holding.Place]bool{}
+	for _, to := range slices.Sorted(maps.Keys(wantedBy)) {
+		h, shared := pl.held[to], slices.Collect(pl.places.wanted(slices.Values(wantedBy[to])))
 		all := union(h.addresses, shared)
 		if err := pl.Record(to, all); err != nil {
 			return nil, err

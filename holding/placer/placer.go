@@ -52,8 +52,7 @@ type Placer struct {
 	pauseEnd time.Time
 	places   places
 	held     map[string]*held
-	// outdated has the addresses that a held claim wants, if a reload may have taken some of them from it. See outdated.go.
-	outdated map[string][]holding.Address
+	outdated outdated
 	// strays are addresses that this process added and no longer looks after, with the name of their interface. That may have been
 	// renamed with the address on it: then the kernel reports the address under the new name.
 	strays  map[netip.Prefix]string
@@ -84,7 +83,7 @@ func New(cfg Config) *Placer {
 	return &Placer{
 		Config: cfg, held: map[string]*held{}, strays: map[netip.Prefix]string{},
 		places: places{log: cfg.Log, inherited: cfg.Inherited, former: map[holding.Place]netip.Prefix{}},
-		narrow: map[string][]netip.Prefix{}, indexes: map[string]int{}, outdated: map[string][]holding.Address{},
+		narrow: map[string][]netip.Prefix{}, indexes: map[string]int{}, outdated: newOutdated(),
 	}
 }
 
@@ -173,7 +172,7 @@ func (pl *Placer) Extend(claims []Extension) map[string]bool {
 	}
 	all, extended := pl.extensions[:0], pl.extended
 	for _, c := range claims {
-		if _, is := pl.outdated[c.Claim]; is {
+		if pl.outdated.has(c.Claim) {
 			pl.noteWanted(c.Claim, c.Want)
 		}
 		if c.For <= 0 || !pl.stands(c.Claim, c.Want) {
@@ -389,7 +388,7 @@ func (pl *Placer) carryOut(claim string, h *held, want []holding.Address, steps 
 			continue
 		}
 		dropped := !wanted[s.Place()]
-		if passed[s.Place()] || (dropped && pl.heldByAnother(claim, s.Place())) {
+		if passed[s.Place()] || (dropped && pl.heldByAnother(claim, s.Place(), pl.places.get(s.Place()))) {
 			continue
 		}
 		if err := pl.Kernel.Remove(s.Address); err != nil {
@@ -440,9 +439,9 @@ func (pl *Placer) bridge(steps []holding.Step, there []holding.Entry, lifetime t
 	}
 }
 
-// heldByAnother reports whether a reload has moved the address to another claim that is held here, too.
-func (pl *Placer) heldByAnother(claim string, place holding.Place) bool {
-	at := pl.places.get(place)
+// heldByAnother reports whether a reload has moved the address to another claim that is held here, too. at is what is known about
+// its place.
+func (pl *Placer) heldByAnother(claim string, place holding.Place, at placed) bool {
 	if at.claim == claim {
 		return false
 	}
@@ -452,8 +451,7 @@ func (pl *Placer) heldByAnother(claim string, place holding.Place) bool {
 
 // Drop removes the given addresses of a claim, and everything else that Hold added for it, with any prefix length.
 // The host's own addresses stay, and so do those that another held claim has too, because of a reload. Without an
-// error, the kernel has confirmed that nothing is left, and Drop returns the addresses that may leave the gate:
-// those that are off, and the host's own that are no longer in the configuration.
+// error, the kernel has confirmed that nothing is left, and Drop returns the addresses that are off.
 func (pl *Placer) Drop(claim string, addrs []holding.Address) ([]holding.Address, error) {
 	all := addrs
 	if h := pl.held[claim]; h != nil {
@@ -462,7 +460,7 @@ func (pl *Placer) Drop(claim string, addrs []holding.Address) ([]holding.Address
 			pl.strays[a.Prefix] = a.Interface
 		}
 	}
-	delete(pl.outdated, claim)
+	pl.outdated.forget(claim)
 	all = pl.Answers(claim, all)
 	passed, err := pl.passOn(claim, all)
 	if err != nil {
@@ -479,11 +477,7 @@ func (pl *Placer) Drop(claim string, addrs []holding.Address) ([]holding.Address
 	if err == nil {
 		delete(pl.held, claim)
 	}
-	staysInGate := func(a holding.Address) bool {
-		at := pl.places.get(a.Place())
-		return at.claim != "" && at.host.IsValid()
-	}
-	return slices.DeleteFunc(all, staysInGate), err
+	return slices.Collect(pl.places.wanted(slices.Values(all))), err
 }
 
 // remove removes the address with any prefix length, except for the host's own entry.

@@ -293,18 +293,23 @@ func TestOwnAddress(t *testing.T) {
 }
 
 // TestOwnAddressOutlastsItsInstance removes an address owner's instance by a reload. Its claim is extended and released with the old
-// settings afterwards, and must leave the host's address alone. The address has to leave the gate, though, because it is no VIP any more.
+// settings afterwards, and must leave the host's address alone. The address is no VIP any more, so it has to leave the gate, and stay out.
 func TestOwnAddressOutlastsItsInstance(t *testing.T) {
 	h := newHost(t, true, "10.9.0.1/24", "10.9.0.100/24")
 	h.hold()
 	must(t, h.placer.Configure(nil, nil, true))
 	h.hold()
-	off, err := h.placer.Drop("VI_1", h.want)
-	must(t, err)
-	h.until("10.9.0.1/24*")
-	if !slices.Contains(off, h.want[0]) {
-		t.Errorf("only %v may leave the gate", off)
+	if gated := h.placer.Answers("VI_1", h.want); !slices.Contains(h.freed, h.want[0]) || slices.Contains(gated, h.want[0]) {
+		t.Errorf("%v have left the gate, and the next renewal puts %v into it", h.freed, gated)
 	}
+	h.drop()
+	h.until("10.9.0.1/24*")
+
+	// Without priority 255, only the Placer's memory says that the address is the host's.
+	h.configure(false, "10.9.0.1/24", "10.9.0.100/24")
+	h.hold()
+	h.drop()
+	h.until("10.9.0.1/24*")
 }
 
 // TestOwnAddressWithAnotherLength: somebody adds the host's own address a second time. The host keeps the first one.
@@ -464,14 +469,15 @@ func TestMovedToAnotherClaim(t *testing.T) {
 	}
 }
 
-// TestLastClaimRemovesAnAddressOfThePast renames a held claim. Before the old claim has ended, a second reload restores its name and removes
-// an address. Both claims still have that address, and it has to go when the second of them gives it up, whichever that is.
+// TestLastClaimRemovesAnAddressOfThePast renames a held claim. Before the old claim has ended, a second reload restores its name and
+// removes an address. Both claims still have that address, and it has to go when the second of them gives it up, whichever that is.
 func TestLastClaimRemovesAnAddressOfThePast(t *testing.T) {
 	for _, renamedEndsFirst := range []bool{true, false} {
 		h := newHost(t, false, "10.9.0.100/24", "10.9.0.101/24")
 		both := h.want
 		h.hold()
-		must(t, h.placer.Configure([]Claim{{Name: "WEB", Instances: []Instance{{Name: "VI_1", Addresses: both}}}}, nil, true))
+		renamed := Claim{Name: "WEB", Instances: []Instance{{Name: "VI_1", Addresses: both}}}
+		must(t, h.placer.Configure([]Claim{renamed}, nil, true))
 		must(t, h.placer.Hold("WEB", both, fiveSeconds))
 		h.hold()
 		h.configure(false, "10.9.0.100/24")

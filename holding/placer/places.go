@@ -109,7 +109,6 @@ func (p *places) replace(next map[holding.Place]*placed, of map[string][]holding
 			p.former[place] = old.host
 		}
 	}
-	maps.DeleteFunc(p.former, func(place holding.Place, _ netip.Prefix) bool { return next[place] != nil })
 	added := map[holding.Address]bool{}
 	for _, a := range left {
 		added[holding.Address{Prefix: a.Prefix, Interface: a.Interface}] = true
@@ -122,6 +121,7 @@ func (p *places) replace(next map[holding.Place]*placed, of map[string][]holding
 				continue
 			}
 			inherited := slices.Contains(p.inherited, holding.Address{Prefix: e.Prefix, Interface: e.Interface})
+			inherited = inherited || p.former[place] == e.Prefix
 			if before := p.all[place]; inherited || before != nil && before.host == e.Prefix || holding.OfHost(e, now.want, now.owner, there) {
 				now.host, now.there = e.Prefix, true
 				p.log.Warn("a configured VIP is one of this host's own addresses: solovip neither adds nor removes it",
@@ -129,6 +129,7 @@ func (p *places) replace(next map[holding.Place]*placed, of map[string][]holding
 			}
 		}
 	}
+	maps.DeleteFunc(p.former, func(place holding.Place, _ netip.Prefix) bool { return next[place] != nil })
 	p.all, p.of, p.inherited = next, of, nil
 	return free
 }
@@ -190,20 +191,22 @@ func (p *places) isHost(e holding.Entry) bool {
 }
 
 // Answers returns the claim's addresses that this host answers for while it holds the claim: all except those that
-// a reload has moved to another held claim.
+// a reload has moved to another held claim, and the host's own that a reload has taken out of the configuration.
 func (pl *Placer) Answers(claim string, addrs []holding.Address) []holding.Address {
 	return slices.Collect(pl.answers(claim, addrs))
 }
 
 // Moved reports whether Answers leaves the address out.
 func (pl *Placer) Moved(claim string, a holding.Address) bool {
-	return pl.heldByAnother(claim, a.Place())
+	at := pl.places.get(a.Place())
+	backWithHost := at.claim == "" && at.host.IsValid()
+	return backWithHost || pl.heldByAnother(claim, a.Place(), at)
 }
 
 func (pl *Placer) answers(claim string, addrs []holding.Address) iter.Seq[holding.Address] {
 	return func(yield func(holding.Address) bool) {
 		for _, a := range addrs {
-			if !pl.heldByAnother(claim, a.Place()) && !yield(a) {
+			if !pl.Moved(claim, a) && !yield(a) {
 				return
 			}
 		}
