@@ -16,7 +16,7 @@ import (
 func TestSimGroupsChangeInQuickSuccession(t *testing.T) {
 	compute.Take(t)
 	pauses := []time.Duration{2 * time.Millisecond, 20 * time.Millisecond, time.Second}
-	for _, seed := range compute.Seeds(t, 100) {
+	for _, seed := range compute.Seeds(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		shape := sim.Plain([]arbiter.Mode{arbiter.ModeLease, arbiter.ModeQuorum}[r.IntN(2)], 2)
 		shape.Voter, shape.Renames, shape.Regroups = true, true, true
