@@ -22,6 +22,7 @@ type rules struct {
 // ruled is the state of one claim according to its effects.
 type ruled struct {
 	stored arbiter.Token // the stored token of this holding
+	given  arbiter.Token // the highest token that was released at the witness
 	armed  bool          // the gate is open
 	until  time.Time     // until then
 	on     bool          // addresses are on, or may be
@@ -110,6 +111,8 @@ func (r *rules) action(now time.Time, a Action) string {
 			return ""
 		case !a.Before && (!c.on || !c.armed):
 			return "guards started where the claim is not held"
+		case a.Before && permits && (!a.Until.After(now) || a.Token <= c.given):
+			return "a before_address guard started without permission, or after the release"
 		case r.cfg.Mode != arbiter.ModeVRRP && a.Token > c.stored:
 			return fmt.Sprintf("guards started with token %d, stored is %d", a.Token, c.stored)
 		}
@@ -129,6 +132,9 @@ func (r *rules) action(now time.Time, a Action) string {
 		for _, rec := range a.Operation.Swap.Claims {
 			if c := r.claim(rec.Claim); rec.Released && (c.on || c.guards) {
 				return "released at the witness before all is shown to be off"
+			}
+			if c := r.claim(rec.Claim); rec.Released {
+				c.given = max(c.given, rec.Token)
 			}
 		}
 	case Question:
