@@ -65,11 +65,8 @@ func TestSimAPromptHandoverMarksTheNodeThatBlockedTheVIP(t *testing.T) {
 	for seed := range uint64(5) {
 		m := newMeter(t, seed, arbiter.ModeLease, byURL)
 		setFirewall(m.n1, true)
-		for waited := time.Duration(0); statusOf(m.n1).Verdict != health.Down; waited += time.Millisecond {
-			if waited > time.Minute {
-				m.failf("seed %d: the firewall is not noticed", seed)
-			}
-			m.pass(time.Millisecond)
+		if !m.RunUntil(time.Minute, func() bool { return statusOf(m.n1).Verdict == health.Down }) {
+			m.failf("seed %d: the firewall is not noticed", seed)
 		}
 		m.n1.HandOver()
 		m.servesAfter(15*time.Second, m.n2)
