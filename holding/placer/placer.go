@@ -399,9 +399,11 @@ func (pl *Placer) carryOut(claim string, h *held, want []holding.Address, steps 
 		}
 	}
 	pl.places.put(gone, false)
-	gone = slices.DeleteFunc(gone, func(a holding.Address) bool { // these stay behind the gate: the host has it, or another held claim is about to add it
+	// An address stays behind the gate if the host has it, or if it belongs to a held claim, which may add it before the gate is armed
+	// again. That can be this very claim, if it is only leaving the address to another node for now.
+	gone = slices.DeleteFunc(gone, func(a holding.Address) bool {
 		to := pl.places.get(a.Place())
-		return to.host.IsValid() || to.claim != claim && pl.held[to.claim] != nil
+		return to.host.IsValid() || pl.held[to.claim] != nil
 	})
 	if len(gone) > 0 {
 		if err := pl.Freed(gone); err != nil {

@@ -469,6 +469,28 @@ func TestMovedToAnotherClaim(t *testing.T) {
 	}
 }
 
+// TestWithheldAddressStaysInTheGate holds a claim without one of its addresses, as if another node had that address in a different claim.
+// The address can come back before the gate is armed again, so it must not be taken out of the gate.
+func TestWithheldAddressStaysInTheGate(t *testing.T) {
+	h := newHost(t, false, "10.9.0.100/24", "10.9.0.101/24")
+	h.hold()
+	must(t, h.placer.Hold("VI_1", h.want[:1], fiveSeconds))
+	there, err := h.kernel.Entries("veth0")
+	must(t, err)
+	if len(there) != 2 || there[1].Prefix != h.want[0].Prefix {
+		t.Errorf("veth0 has %v", there)
+	}
+	if len(h.freed) > 0 {
+		t.Errorf("%v was taken out of the gate", h.freed)
+	}
+
+	off, err := h.placer.Drop("VI_1", h.want)
+	must(t, err)
+	if !slices.Equal(off, h.want) {
+		t.Errorf("the release takes %v out of the gate, want %v", off, h.want)
+	}
+}
+
 // TestLastClaimRemovesAnAddressOfThePast renames a held claim. Before the old claim has ended, a second reload restores its name and
 // removes an address. Both claims still have that address, and it has to go when the second of them gives it up, whichever that is.
 func TestLastClaimRemovesAnAddressOfThePast(t *testing.T) {
