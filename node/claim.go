@@ -379,9 +379,12 @@ func (c *claim) addressesDone(now time.Time, ev AddressesDone) {
 			c.gone(now)
 		}
 	case *leaving:
-		if !ev.On {
-			c.gone(now)
-			p.removed(now, c, ev.Err)
+		if ev.On {
+			return
 		}
+		if ev.Err == nil { // after a failure, an address that a reload has removed may still be on this host
+			c.gone(now)
+		}
+		p.removed(now, c, ev.Err)
 	}
 }

@@ -97,3 +97,24 @@ func TestHeldUnderAnotherName(t *testing.T) {
 		}
 	}
 }
+
+// TestRemovedAddressIsReportedUntilItIsOff: a reload takes an address out of a held claim, and the kernel refuses all changes. The address
+// is then still on this host, so the peers must not be told that it is free.
+func TestRemovedAddressIsReportedUntilItIsOff(t *testing.T) {
+	s := played(t, "mode=lease peers=n2", "start", "run 7s", "reload addresses=10.0.0.100,10.0.0.200", "run 2s",
+		"peer n2 claim=other holds has=10.0.0.77", "fail add no buffer space", "fail remove no buffer space",
+		"reload addresses=10.0.0.100", "run 500ms")
+	c := s.w.node.claims["VI_1"]
+	if !c.is(Leaving) || !strings.Contains(c.said.Addresses, "10.0.0.200") {
+		t.Errorf("after the failed removal, in phase %v, the report has %q", c.phase.is(), c.said.Addresses)
+	}
+
+	for _, command := range []string{"works remove", "run 1s"} {
+		if err := s.command(command); err != nil {
+			t.Fatalf("%s: %v", command, err)
+		}
+	}
+	if len(c.sharing.removed) > 0 || strings.Contains(c.said.Addresses, "10.0.0.200") {
+		t.Errorf("after the removal, %q count as not yet off, and the report has %q", c.sharing.removed, c.said.Addresses)
+	}
+}

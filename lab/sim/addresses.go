@@ -148,7 +148,9 @@ const reloadSettles = 20 * time.Second
 func (d *daemon) checkStrays() {
 	h, w := d.host, d.host.world
 	changesGroups := w.Shape.Renames || w.Shape.Regroups
-	if !changesGroups || w.Now >= d.watchedUntil || h.trouble.kernelFails || !w.Check.Fine() {
+	// Until the daemon has repeated a removal that the kernel refused, it rightly has the address, and tells the other nodes so.
+	retries := h.trouble.kernelFails || w.Now <= h.refused+tryAgain
+	if !changesGroups || w.Now >= d.watchedUntil || retries || !w.Check.Fine() {
 		return
 	}
 	var wanted []netip.Addr
