@@ -71,7 +71,7 @@ func playRuns(t *testing.T, chosen func(run string) bool) {
 	}
 	runs := map[scenario.System][]string{
 		scenario.Quorum: {
-			"three-nodes", "peers-cut", "master-isolated", "power-off", "freeze", "worker-killed", "orderly-stop", "handover",
+			"peers-cut", "master-isolated", "power-off", "freeze", "worker-killed", "orderly-stop", "handover",
 			"address-twice", "rolling-upgrade",
 		},
 		scenario.Veto: {
@@ -82,8 +82,11 @@ func playRuns(t *testing.T, chosen func(run string) bool) {
 	}
 	matrix := []string{"block-all-n1-to-n2", "block-arp-n1-n2", "block-witness-w1-to-n1", "block-all-n1-to-c1"}
 	// Package stories plays the scenarios that move the clock. These scenarios show as much as the ones left out:
-	// loss-30, default-firewall-both, three-nodes, dual-master, and address-twice in mode quorum.
-	beside := []string{"loss-5", "loss-15", "default-firewall", "default-firewall-witness", "three-nodes-last", "dual-master-blocked", "address-twice"}
+	// loss-30, default-firewall-both, three-nodes-any-order, dual-master, and address-twice in mode quorum.
+	beside := []string{
+		"loss-5", "loss-15", "default-firewall", "default-firewall-witness", "three-nodes", "three-nodes-last", "dual-master-blocked",
+		"address-twice",
+	}
 	for _, s := range scenario.Shipped() {
 		if s.On(scenario.Lease) && !s.MovesClock() && !slices.Contains(beside, s.Name) && (slices.Contains(matrix, s.Name) || !strings.HasPrefix(s.Name, "block-")) {
 			runs[scenario.Lease] = append(runs[scenario.Lease], s.Name)
@@ -95,6 +98,13 @@ func playRuns(t *testing.T, chosen func(run string) bool) {
 	for _, s := range []scenario.Scenario{documented(t), parsed(t, "testdata/comes-up-holding.scenario")} {
 		others[s.Name] = s
 		runs[scenario.Lease] = append(runs[scenario.Lease], s.Name)
+	}
+	// The shipped scenario three-nodes expects the better backup to take over first. That backup has a head start of only 89 ms, which
+	// other tests on this machine can use up. TestSimTheBetterBackupTakesOverFirst checks the order, and this scenario checks the rest.
+	anyOrder := parsed(t, "testdata/three-nodes-any-order.scenario")
+	others[anyOrder.Name] = anyOrder
+	for _, system := range []scenario.System{scenario.Lease, scenario.Quorum} {
+		runs[system] = append(runs[system], anyOrder.Name)
 	}
 	for _, run := range slices.Concat(mainRuns, commonRuns, racedRuns, variantRuns) {
 		if system, name, _ := strings.Cut(run, "/"); !slices.Contains(runs[scenario.System(system)], name) {
