@@ -164,6 +164,10 @@ func (c *claim) tune(now time.Time, cfg ClaimConfig) {
 	c.cfg = cfg
 	c.permission.Guards(c.stopTime())
 	c.permission.Consists(cfg.things())
+	if c.is(Leaving) && len(c.sharing.removed) > 0 {
+		// The permission has to go on covering the removed addresses until they are off. A held claim sees to that at its next extension.
+		c.at(now).tellThings()
+	}
 	for i, in := range c.instances {
 		source := in.cfg.Address
 		in.cfg = cfg.Instances[i]

@@ -118,3 +118,15 @@ func TestRemovedAddressIsReportedUntilItIsOff(t *testing.T) {
 		t.Errorf("after the removal, %q count as not yet off, and the report has %q", c.sharing.removed, c.said.Addresses)
 	}
 }
+
+// TestSecondReloadKeepsARemovedAddressAtTheWitness: the kernel has refused to take off an address that a reload removed, and the operator
+// reloads again. A peer that cannot hear this node goes by the witness's record alone, so that record has to keep the address.
+func TestSecondReloadKeepsARemovedAddressAtTheWitness(t *testing.T) {
+	s := played(t, "mode=lease peers=n2", "start", "run 7s", "reload addresses=10.0.0.100,10.0.0.200", "run 2s",
+		"fail add no buffer space", "fail remove no buffer space", "reload addresses=10.0.0.100", "run 200ms",
+		"reload addresses=10.0.0.100", "run 1s")
+	c := s.w.node.claims["VI_1"]
+	if has := s.w.store.claims["VI_1"].Record.Has; !c.is(Leaving) || !strings.Contains(has, "10.0.0.200") {
+		t.Errorf("in phase %v, the record at the witness has %q", c.phase.is(), has)
+	}
+}
