@@ -32,7 +32,8 @@ type Config struct {
 	// Record stores which addresses of a claim may be on this host, before they are. If this process dies, its
 	// successor removes them.
 	Record func(claim string, addrs []holding.Address) error
-	// Freed is called with addresses that are off because a reload removed them from a held claim.
+	// Freed is called with addresses that the Placer no longer looks after: those that it has taken off although their claim stays held,
+	// and the host's own addresses once a reload has removed them from the configuration.
 	Freed func(addrs []holding.Address) error
 	// Mended is called with what others had changed about the addresses of a claim, once that is restored.
 	Mended func(claim, found string)

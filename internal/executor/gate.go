@@ -3,6 +3,7 @@ package executor
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/holding"
@@ -134,6 +135,28 @@ func Unguard(gate Gate, off []holding.Address) error {
 		return fmt.Errorf("cannot remove the released VIPs from solovip's nftables rules: %w", err)
 	}
 	return nil
+}
+
+// UnguardUnused is like Unguard, for addresses that go while their claim stays held. It leaves in the gate whatever the next renewal of a
+// held claim would put back. Suppose that a reload moves a VIP to another interface. The VIP is then off the old interface, but the gate
+// does not tell interfaces apart, and the VIP on the new one would have no deadline until that renewal.
+func UnguardUnused(gate Gate, claims *Claims, placer Placer, off []holding.Address) error {
+	unused := map[netip.Addr]bool{}
+	for _, a := range off {
+		unused[gated(a)] = true
+	}
+	for c := range claims.Held() {
+		for _, a := range c.Settings.Addresses {
+			if unused[gated(a)] && !placer.Moved(c.Name, a) {
+				delete(unused, gated(a))
+			}
+		}
+	}
+	off = slices.DeleteFunc(slices.Clone(off), func(a holding.Address) bool { return !unused[gated(a)] })
+	if len(off) == 0 {
+		return nil
+	}
+	return Unguard(gate, off)
 }
 
 // Gated returns the addresses in the form that the gate expects. An IPv6 link-local address gets its interface as its zone, because other

@@ -148,11 +148,11 @@ const reloadSettles = 20 * time.Second
 func (d *daemon) checkStrays() {
 	h, w := d.host, d.host.world
 	changesGroups := w.Shape.Renames || w.Shape.Regroups
-	// Until the daemon has repeated a removal that the kernel refused, it rightly has the address, and tells the other nodes so.
-	retries := h.trouble.kernelFails || w.Now <= h.refused+tryAgain
-	if !changesGroups || w.Now >= d.watchedUntil || retries || !w.Check.Fine() {
+	if !changesGroups || w.Now >= d.watchedUntil || h.trouble.kernelFails || !w.Check.Fine() {
 		return
 	}
+	// Until the daemon has repeated a removal that the kernel refused, it rightly has the address, and tells the other nodes so.
+	retries := w.Now <= h.refused+tryAgain
 	var wanted []netip.Addr
 	for c := range d.exec.Claims.Held() {
 		wanted = append(wanted, executor.Gated(c.Addresses())...)
@@ -161,7 +161,7 @@ func (d *daemon) checkStrays() {
 		for i, a := range w.Shape.addresses(claim) {
 			switch {
 			case !h.answersFor(claim, i):
-			case !slices.Contains(wanted, a):
+			case !slices.Contains(wanted, a) && !retries:
 				w.problem(OneHolder, "%s answers for %v, which none of its claims has", h.Name, a)
 			case w.Shape.permits() && !h.kernel[claim].addrs[i].guarded:
 				w.problem(OneHolder, "%s answers for %v without a gate", h.Name, a)

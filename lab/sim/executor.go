@@ -21,7 +21,9 @@ func (d *daemon) connect(s *settings.Settings) {
 	d.placer = placer.New(placer.Config{
 		Kernel: addresses{h}, Log: log, Beat: func() {}, Greet: func(holding.Address) {},
 		Record: journal{d}.list,
-		Freed:  func(off []holding.Address) error { return executor.Unguard(gate{h}, off) },
+		Freed: func(off []holding.Address) error {
+			return executor.UnguardUnused(gate{h}, d.exec.Claims, d.placer, off)
+		},
 		Mended: func(claim, found string) { h.world.note("%s %s: restored %s", h.Name, claim, found) },
 	})
 	claims := executor.NewClaims()

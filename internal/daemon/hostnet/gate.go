@@ -97,6 +97,11 @@ func (h *Host) Armer() executor.Gate {
 // Unguard removes addresses from the gate. The caller must have verified that they are no longer on this host.
 func (h *Host) Unguard(off []holding.Address) error { return executor.Unguard(h.Armer(), off) }
 
+// unguardUnused is like Unguard, but leaves in the gate the addresses that a held claim still has.
+func (h *Host) unguardUnused(off []holding.Address) error {
+	return executor.UnguardUnused(h.Armer(), h.claims, h.Placer, off)
+}
+
 // AnotherKernel is the remedy that is shown when the kernel lacks a feature of nftables.
 const AnotherKernel = "install the missing kernel modules, or use a kernel that supports this nftables feature"
 

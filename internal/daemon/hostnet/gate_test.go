@@ -1,9 +1,12 @@
 package hostnet
 
 import (
+	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -43,5 +46,29 @@ func TestAdoptedVIPIsGuardedWithoutThePreviousTables(t *testing.T) {
 				t.Errorf("with %v of the permission left, sending from the VIP returns the error %v", left, err)
 			}
 		})
+	}
+}
+
+// A reload moves a held VIP to another interface, and the daemon freezes before its next renewal. The gate has to block the VIP there, too.
+func TestVIPOnAnotherInterfaceStaysGuarded(t *testing.T) {
+	r := newReloading(t)
+	r.ip("link set lo up")
+	r.load("", "10.9.0.101/32", "")
+	r.claims.Settings().Node.Mode = arbiter.ModeLease
+	r.must(r.LockGate())
+	defer r.gateLock.Close()
+	r.must(r.OpenGate(nil))
+	r.must(r.Gate.Guard([]netip.Addr{netip.MustParseAddr("10.9.0.101")})) // it is not armed, as after the end of the permission
+	r.hold()
+
+	r.load("", "10.9.0.101/32 dev lo", "")
+	r.hold()
+
+	fromVIP := net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP("10.9.0.101")}}
+	conn, err := fromVIP.DialContext(t.Context(), "udp", "10.9.0.2:9000")
+	r.must(err)
+	defer conn.Close()
+	if _, err = conn.Write([]byte("still here")); !errors.Is(err, syscall.EPERM) {
+		t.Errorf("sending from the VIP returns the error %v, but the gate should forbid it", err)
 	}
 }

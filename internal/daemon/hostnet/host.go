@@ -70,8 +70,8 @@ func (h *Host) Open() (err error) {
 		return func(of, found string) { h.Repairs.Add(what, of, found) }
 	}
 	h.Placer = placer.New(placer.Config{
-		Kernel: yielding{h.Kernel, h}, Log: h.bg.Log, Beat: h.bg.Heart.Beat, Greet: h.greet, Record: h.Run.SetAddresses, Freed: h.Unguard,
-		Mended: repaired("address"), Inherited: h.formerHosts(),
+		Kernel: yielding{h.Kernel, h}, Log: h.bg.Log, Beat: h.bg.Heart.Beat, Greet: h.greet, Record: h.Run.SetAddresses,
+		Freed: h.unguardUnused, Mended: repaired("address"), Inherited: h.formerHosts(),
 	})
 	if h.Routing, err = routing.New(routing.Config{
 		Log: h.bg.Log, Record: h.Run.SetExtras, Promote: h.Kernel.PromoteSecondaries, Leaving: h.leaving, Mended: repaired("route"),
