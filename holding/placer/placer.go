@@ -21,7 +21,8 @@ type Kernel interface { //nolint:interfacebloat // everything that is done to ad
 	Delete(a holding.Address) error
 }
 
-// Config is what a Placer needs. None of the functions may call the Placer.
+// Config is what a Placer needs. None of the functions may call the Placer,
+// except that Freed may call Moved.
 type Config struct {
 	Kernel Kernel
 	Log    *slog.Logger

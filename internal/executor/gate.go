@@ -125,8 +125,8 @@ func (x *Executor) shut(c *Claim) {
 	}
 }
 
-// Unguard takes released addresses out of the gate. If they stayed in the shut gate, this host could not reach them on their next holder.
-// Call Unguard only for addresses that are verified to be off this host, because nothing blocks them afterwards. gate may be nil.
+// Unguard takes released addresses out of the gate. If they stayed in the shut gate, this host could not forward packets to their next
+// holder. Call Unguard only for addresses that are verified to be off this host, because nothing blocks them afterwards. gate may be nil.
 func Unguard(gate Gate, off []holding.Address) error {
 	if gate == nil {
 		return nil
