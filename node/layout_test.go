@@ -10,6 +10,7 @@ import (
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/witness"
 )
 
 // played returns a node with these settings after the commands of a script.
@@ -128,5 +129,29 @@ func TestSecondReloadKeepsARemovedAddressAtTheWitness(t *testing.T) {
 	c := s.w.node.claims["VI_1"]
 	if has := s.w.store.claims["VI_1"].Record.Has; !c.is(Leaving) || !strings.Contains(has, "10.0.0.200") {
 		t.Errorf("in phase %v, the record at the witness has %q", c.phase.is(), has)
+	}
+}
+
+// TestRemovedClaimGivesUpItsTake: a reload removes a claim while this node is waiting for the witness's reply to its take. Nothing would
+// release that lease afterwards, and each renewal would keep the other nodes from the claim and its addresses.
+func TestRemovedClaimGivesUpItsTake(t *testing.T) {
+	s := played(t, "mode=lease peers=n2 second", "start", "run 2s", "slow witness 300ms")
+	play := func(command string) {
+		if err := s.command(command); err != nil {
+			t.Fatalf("%s: %v", command, err)
+		}
+	}
+	record := func() witness.ClaimRecord { return s.w.store.claims["VI_2"].Record }
+	for end := s.w.now.Add(10 * time.Second); record().Holder == "" && s.w.now.Before(end); {
+		play("run 50ms")
+	}
+	if record().Holder != "n1" || !s.w.node.claims["VI_2"].is(Idle) {
+		t.Fatalf("no take is awaiting its reply: %+v", record())
+	}
+
+	play("reload without VI_2")
+	play("run 2s")
+	if !record().Released {
+		t.Errorf("the witness still has %+v", record())
 	}
 }

@@ -54,9 +54,14 @@ func (k *Keeper) Begin(name string) *Claim {
 	return c
 }
 
-// End forgets a claim that a reload has removed, but keeps its tokens.
+// End forgets a claim that a reload has removed, but keeps its tokens. Nothing of the claim may be on this host any more.
 func (k *Keeper) End(name string) {
 	if c := k.claims[name]; c != nil {
+		if k.lease != nil {
+			// This node may have asked for the lease just now. Unlike votes, a lease is renewed until it is released, so the other nodes
+			// would wait for the claim and its addresses for ever.
+			k.lease.Release(name, "")
+		}
 		k.tokens.Unconfigure(name)
 		c.Consists(nil)
 		delete(k.claims, name)
