@@ -47,6 +47,7 @@ func TestDownloadedRepositoryUpgradesACluster(t *testing.T) {
 
 	requests := s.keepRequesting("n1")
 	for _, name := range []string{"w1", "n2", "n1"} {
+		s.node(name).giveCPUWeight()
 		s.shell(name, "apt-get update --error-on=any; "+installByApt)
 		s.await(name+" runs the new version", func() bool { return s.snapshot(name).Version == "1.1.0" })
 		s.awaitReady()

@@ -36,6 +36,7 @@ func (s *replicatedSite) replaceProgram() {
 	const started = "select pg_postmaster_start_time()"
 	for _, name := range siteNodes {
 		before := s.query(name, started)
+		s.node(name).giveCPUWeight()
 		s.fails("a live upgrade", s.primary, func() { s.must(name, "node", "--take-over") })
 		if s.awaitReady(); s.query(name, started) != before {
 			s.t.Errorf("a live upgrade has restarted the server on %s", name)

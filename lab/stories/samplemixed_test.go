@@ -41,6 +41,7 @@ func TestSampleBesideTheNewestRelease(t *testing.T) {
 			s.awaitSteadyOK()
 
 			for _, name := range siteNodes {
+				s.node(name).giveCPUWeight()
 				s.must(name, "node", "--take-over")
 				s.awaitReady()
 			}

@@ -192,6 +192,16 @@ func (s *systemd) must(args ...string) string {
 	return out
 }
 
+// giveCPUWeight gives a running node the share of the CPU that CPUWeight=1000 in its unit asks for. Call it before a live upgrade of a
+// holder, whose new program has to start within the rest of the permission.
+//
+// The hosts of a test have no CPU controller, so systemd ignores that setting. The kernel then shares the CPU evenly among the sessions
+// of all tests that run, and a start can take seconds. A session with the nice value -10 gets about ten shares, as the unit would.
+func (s *systemd) giveCPUWeight() {
+	// This fails if no node runs here, or if the kernel does not share the CPU by sessions. There is nothing to set in either case.
+	_, _ = s.in("sh", "-c", "echo -10 >/proc/$(systemctl show -P MainPID solovip)/autogroup")
+}
+
 // property returns a property of the unit.
 func (s *systemd) property(name string) string {
 	text, err := s.in("systemctl", "show", "solovip", "-p", name, "--value")

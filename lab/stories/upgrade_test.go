@@ -145,6 +145,7 @@ func (h packageHost) install(p program) {
 	if p.release != nil { // with the flag that the manual gives for going back
 		command = "dpkg --force-confold --force-unsafe-io -i /srv/release.deb"
 	}
+	h.giveCPUWeight()
 	said := h.must(strings.Fields(command)...)
 	// The scripts of earlier releases use the last two phrases.
 	for _, failure := range []string{"previous version", "failed to start", "former version", "does not start"} {
