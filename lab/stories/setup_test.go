@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/testing/load"
 )
@@ -157,7 +158,10 @@ func TestPairWithAMistypedPeer(t *testing.T) {
 	s.refuses("n1", "already in a pair", mistyped...)
 }
 
-// A pair with keepalived becomes one in mode veto, whichever node begins. Clients lose at most 2 s.
+// A pair with keepalived becomes one in mode veto, whichever node begins. The manual begins on the backup, and clients lose at most 2 s.
+//
+// If the master begins, the VIP moves to the other node's keepalived first. When that one stops, solovip still has its answer to the last
+// ARP probe, and takes the VIP only after the next probe. So clients may lose one interval between probes more.
 func TestPairFromKeepalived(t *testing.T) {
 	load.Take(t, load.Exclusive)
 	for _, order := range load.Variants([2]string{"n2", "n1"}, [2]string{"n1", "n2"}) {
@@ -180,8 +184,12 @@ func TestPairFromKeepalived(t *testing.T) {
 			stop()
 			lost := <-result
 			t.Logf("clients have lost %v", lost)
-			if lost > 2*time.Second {
-				t.Error("that is more than 2 s")
+			limit := 2 * time.Second
+			if masterBegins := order[0] == "n1"; masterBegins {
+				limit += arbiter.ProbeEvery
+			}
+			if lost > limit {
+				t.Errorf("that is more than %v", limit)
 			}
 		})
 	}
