@@ -159,6 +159,8 @@ func (c *claim) tune(now time.Time, cfg ClaimConfig) {
 	if c.holds() {
 		c.sharing.reload(c.cfg.addresses(), cfg.addresses())
 		c.permission.Has(now, cfg.things()) // new addresses wait for the witness
+	} else {
+		c.sharing.added = left(cfg.addresses(), left(c.cfg.addresses(), c.sharing.added))
 	}
 	c.services.tune(now, cfg)
 	c.cfg = cfg

@@ -24,6 +24,7 @@ import (
 // node's layout.
 type sharing struct {
 	fresh   []string       // added by a reload; other nodes may still have them
+	added   []string       // added by a reload while the claim was not held; a take that was under way has not asked for them
 	removed []string       // removed by a reload; may still be on this host
 	without []string       // not added, because another node has or may have them
 	why     wording.Phrase // which node has them; empty: not known

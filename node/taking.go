@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
@@ -105,7 +106,9 @@ func (c *claim) add(now time.Time) {
 	c.offer, c.vacancy = offer{}, vacancy{} // used up: they must not make this node take the claim back later
 	c.armed, c.extend = c.verdict.Until, now.Add(extendEvery)
 	c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})
-	c.sharing = sharing{without: c.sharing.without} // the permission may have been asked for without them
+	// If a reload has added an address during the take, the permission does not list it, and the address waits for the next renewal (S21).
+	unlisted := slices.DeleteFunc(c.sharing.added, func(a string) bool { return !c.permission.Unrecorded(now, a) })
+	c.sharing = sharing{fresh: unlisted, without: c.sharing.without} // the permission may have been asked for without them
 	c.addAddresses(now, c.armed)
 }
 

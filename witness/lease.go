@@ -594,7 +594,7 @@ func (l *Lease) granted(claim string, token arbiter.Token) {
 	r := l.claims[claim].Record
 	if r.Holder == l.cfg.Node && r.Incarnation == l.cfg.Incarnation && r.Token == token && !r.Released {
 		l.held[claim] = token
-		changedInFlight := r.GuardMS != l.guards[claim].Milliseconds()
+		changedInFlight := r.Has != l.things.has[claim] || r.GuardMS != l.guards[claim].Milliseconds()
 		l.things.untold = l.things.untold || changedInFlight
 		delete(l.former, claim)
 		if l.wishes[claim].take {
