@@ -156,11 +156,10 @@ func (c *claim) tune(now time.Time, cfg ClaimConfig) {
 	if c.is(Leaving) { // it will not add them any more, so no peer has to make way
 		c.sharing.without = append(c.sharing.without, left(cfg.addresses(), c.cfg.addresses())...)
 	}
+	c.sharing.granted = left(c.sharing.granted, left(c.cfg.addresses(), cfg.addresses())) // the next renewal drops a removed address
 	if c.holds() {
 		c.sharing.reload(c.cfg.addresses(), cfg.addresses())
 		c.permission.Has(now, cfg.things()) // new addresses wait for the witness
-	} else {
-		c.sharing.added = left(cfg.addresses(), left(c.cfg.addresses(), c.sharing.added))
 	}
 	c.services.tune(now, cfg)
 	c.cfg = cfg

@@ -99,6 +99,8 @@ func (*idle) take(now time.Time, c *claim, wish permission.Wish) {
 			return
 		}
 		c.token = token
+		addresses := c.cfg.addresses()
+		c.sharing.granted = left(addresses, c.at(now).unrecorded(addresses))
 		if c.n.keeper.Differ() {
 			// The reply to the take may be the first to show that another node has one of the addresses. That has to be noted now, because
 			// the witness could lose the record before the addresses are added (S21).

@@ -24,7 +24,7 @@ import (
 // node's layout.
 type sharing struct {
 	fresh   []string       // added by a reload; other nodes may still have them
-	added   []string       // added by a reload while the claim was not held; a take that was under way has not asked for them
+	granted []string       // during a take: those that the permission covered when it was granted
 	removed []string       // removed by a reload; may still be on this host
 	without []string       // not added, because another node has or may have them
 	why     wording.Phrase // which node has them; empty: not known
@@ -219,6 +219,11 @@ func (c *claim) addAddresses(now, until time.Time) {
 func (s sight) share() {
 	s.sharing.without, s.sharing.asked, _ = s.withheld()
 	s.tellThings()
+}
+
+// unrecorded returns those of the addresses that the permission does not cover.
+func (s sight) unrecorded(addresses []string) []string {
+	return slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return !s.permission.Unrecorded(s.now, a) })
 }
 
 // withheld returns the addresses that must not be on this host now: those of taken, and those that are not on yet while another

@@ -106,9 +106,10 @@ func (c *claim) add(now time.Time) {
 	c.offer, c.vacancy = offer{}, vacancy{} // used up: they must not make this node take the claim back later
 	c.armed, c.extend = c.verdict.Until, now.Add(extendEvery)
 	c.n.emit(ArmGate{Claim: c.cfg.Name, Until: c.armed})
-	// If a reload has added an address during the take, the permission does not list it, and the address waits for the next renewal (S21).
-	unlisted := slices.DeleteFunc(c.sharing.added, func(a string) bool { return !c.permission.Unrecorded(now, a) })
-	c.sharing = sharing{fresh: unlisted, without: c.sharing.without} // the permission may have been asked for without them
+	// Since this node asked for the permission, a reload may have added an address, or another node may have released one. Such an address
+	// waits until a renewal lists it (S21). The addresses that were granted do not wait, even if the witness has just lost its records.
+	late := left(c.cfg.addresses(), slices.Concat(c.sharing.granted, c.sharing.without))
+	c.sharing = sharing{fresh: c.at(now).unrecorded(late), without: c.sharing.without} // the permission may have been asked for without them
 	c.addAddresses(now, c.armed)
 }
 
