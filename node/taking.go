@@ -109,7 +109,7 @@ func (c *claim) add(now time.Time) {
 	// Since this node asked for the permission, a reload may have added an address, or another node may have released one. Such an address
 	// waits until a renewal lists it (S21). The addresses that were granted do not wait, even if the witness has just lost its records.
 	late := left(c.cfg.addresses(), slices.Concat(c.sharing.granted, c.sharing.without))
-	c.sharing = sharing{fresh: c.at(now).unrecorded(late), without: c.sharing.without} // the permission may have been asked for without them
+	c.sharing = sharing{fresh: c.at(now).unrecorded(late), without: c.sharing.without} // the request may have left those out
 	c.addAddresses(now, c.armed)
 }
 
