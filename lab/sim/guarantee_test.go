@@ -78,9 +78,15 @@ func TestSimBackupDelaysTheHoldersWrite(t *testing.T) {
 	pair := sim.Plain(arbiter.ModeQuorum, 2)
 	pair.Voter = false
 	pair.Bucket = true
-	down := playLasting(t, 32205176, pair, lastingFault("n2 misses its peer"), lastingFault("the witness is slow"))
-	if down <= withABucket {
-		t.Errorf("served after %v: this seed no longer plays the late write, so guaranteed may no longer need to allow for it", down)
+	slow := lastingFault("the witness is slow")
+	for seed, faults := range map[uint64][2]lasting{
+		32205176:  {lastingFault("n2 misses its peer"), slow},
+		656521932: {slow, lastingFault("the nodes are cut off from each other")},
+	} {
+		down := playLasting(t, seed, pair, faults[0], faults[1])
+		if down <= withABucket {
+			t.Errorf("served after %v: seed %d no longer plays the late write, so guaranteed may not need to allow for it", down, seed)
+		}
 	}
 }
 
@@ -127,7 +133,8 @@ const withABucket = 6 * time.Second
 // guaranteed is the time that docs/reference/limits.md states.
 func guaranteed(shape sim.Shape, faults string) time.Duration {
 	deafByTwoCuts := strings.Contains(faults, "n1 misses its peer") && strings.Contains(faults, "n1 misses the witness")
-	slowRace := strings.Contains(faults, "n2 misses its peer") && strings.Contains(faults, "the witness is slow")
+	unheard := strings.Contains(faults, "n2 misses its peer") || strings.Contains(faults, "cut off from each other")
+	slowRace := unheard && strings.Contains(faults, "the witness is slow")
 	switch {
 	case shape.Bucket && (strings.Contains(faults, "n1 is deaf") || slowRace):
 		return afterALateWrite
