@@ -37,6 +37,8 @@ type daemon struct {
 	stallFor time.Duration
 	// reloads counts down the effects until the configuration changes; 0: it does not change.
 	reloads int
+	// promoting says that the node has ordered the start of the database, even if the executor has not carried that out.
+	promoting bool
 
 	// watchedUntil is how long checkStrays goes on after the last reload.
 	watchedUntil time.Duration

@@ -101,6 +101,16 @@ func promotes(h *Host) {
 	h.replica.found, h.replica.follows = false, nil
 }
 
+// ordersPromotion notes whether the node has ordered the start of the database.
+func ordersPromotion(d *daemon, actions []node.Action) {
+	shape := &d.host.world.Shape
+	for _, a := range actions {
+		if start, is := a.(node.StartGuards); is && !start.Always && shape.hasData(shape.claim(start.Claim)) {
+			d.promoting = true
+		}
+	}
+}
+
 // prepares follows the permission of a node whose address waits for its guards.
 func prepares(d *daemon, now time.Time, actions []node.Action) {
 	g := &d.host.guards[0]
@@ -131,12 +141,13 @@ func (h *Host) stalled(claim int) bool {
 func (w *World) Served() int { return w.data.changes }
 
 // demotes has the checker judge the end of the guards that come before the address.
-func demotes(h *Host) {
-	w := h.world
+func demotes(d *daemon) {
+	h, w := d.host, d.host.world
 	if h.answers(0) {
 		w.problem(ReadyFirst, "%s stops the guards that come before the address, and still answers for it", h.Name)
 	}
-	if h.replica.found && !w.data.doubted {
+	// A node that has ordered a promotion has made the primary its own. It must demote it when its permission ends (S25).
+	if h.replica.found && !w.data.doubted && !d.promoting {
 		w.problem(KeepsHealthy, "%s demotes the healthy primary that it has found", h.Name)
 	}
 	h.replica.found = false

@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -85,6 +86,27 @@ func TestSimPrimaryIsFound(t *testing.T) {
 		n2.Start()
 		s.await(20*time.Second, "n1") // by a handover: else it would be a second primary
 	})
+}
+
+// The node that has found the primary gets the lease, and freezes just before it takes that primary over. Its permission expires
+// meanwhile, so it has to end the primary, as it would have to if it had frozen a moment later.
+func TestSimFoundPrimaryFreezesBeforeItsStart(t *testing.T) {
+	shape := sim.Plain(arbiter.ModeLease, 2)
+	shape.Database = true
+	s := stage{sim.NewWorld(12, shape), t}
+	s.Trace = true
+	n1, n2 := s.Hosts[0], s.Hosts[1]
+	n1.FindPrimary()
+	n1.Start()
+	n2.Start()
+	n1.StallInTake(1, 4*time.Second)
+	s.Run(10 * time.Second)
+	if !strings.Contains(s.Timeline(80), "stopped before node.StartGuards") {
+		t.Fatalf("the daemon did not freeze before the start\n%s", s.Timeline(80))
+	}
+	if !s.Check.Fine() || n1.Primary() {
+		t.Errorf("n1 is still a primary: %t; problems %v\n%s", n1.Primary(), s.Check.Problems, s.Timeline(80))
+	}
 }
 
 // A holder that could not promote has not run the service, so the claim can go back.

@@ -163,6 +163,7 @@ func (d watcher) Step(now time.Time, ev node.Event) []node.Action {
 	if what := node.Overlooked(d.node, now); what != "" {
 		d.host.world.Check.Problem(d.host.world.Now, Attends, "%s overlooks %s", d.host.Name, what)
 	}
+	ordersPromotion(d.daemon, actions)
 	prepares(d.daemon, now, actions)
 	return actions
 }

@@ -119,7 +119,7 @@ func (d *daemon) stopGuards(a node.StopGuards) {
 		longest /= 2
 	}
 	if h.world.Shape.hasData(claim) && !a.After {
-		demotes(h)
+		demotes(d)
 	}
 	if at := h.world.site; at != nil && at.StopTakes > 0 {
 		longest = min(longest, at.StopTakes)
