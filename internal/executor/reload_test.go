@@ -1,6 +1,7 @@
 package executor_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -153,5 +154,21 @@ func TestResultsEndWithTheirClaim(t *testing.T) {
 	}
 	if arrives(executor.Generation{}, stopped) {
 		t.Error("the node gets the result of work that began before the claim")
+	}
+}
+
+// TestReportsEndWithTheirMonitor ends a monitor while its report waits in the queue, as a new start of the services does.
+func TestReportsEndWithTheirMonitor(t *testing.T) {
+	h := newHost(conftest.Settings(t, "", "VI_1"))
+	of, failed := h.Claims.Claim("VI_1").Generation, node.Event(node.GuardsDone{Claim: "VI_1", On: true, Err: errors.New("it has stopped")})
+	ended := make(chan struct{})
+	h.Post(of.Report(ended, failed))
+	if !slices.Contains(h.do(), failed) {
+		t.Error("the node does not get the report of a running monitor")
+	}
+	h.Post(of.Report(ended, failed))
+	close(ended)
+	if slices.Contains(h.do(), failed) {
+		t.Error("the node gets the report of a monitor that has ended")
 	}
 }

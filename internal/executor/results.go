@@ -17,12 +17,19 @@ type Generation struct {
 // has not ended by then.
 func (g Generation) Result(ev node.Event) node.Event { return result{Event: ev, of: g} }
 
-type result struct {
-	node.Event
-	of Generation
+// Report is like Result, for a report of a monitor that runs until ended is closed. The executor also drops the report if the monitor has
+// been ended while the report was waiting in the queue, because the node has ordered something new by then.
+func (g Generation) Report(ended <-chan struct{}, ev node.Event) node.Event {
+	return result{Event: ev, of: g, ended: ended}
 }
 
-// Unmarked returns the event that was passed to [Generation.Result]. It returns any other event as it is.
+type result struct {
+	node.Event
+	of    Generation
+	ended <-chan struct{} // nil unless it is a monitor's report
+}
+
+// Unmarked returns the event that was passed to [Generation.Result] or [Generation.Report]. It returns any other event as it is.
 func Unmarked(ev node.Event) node.Event {
 	if r, isResult := ev.(result); isResult {
 		return r.Event
@@ -30,11 +37,16 @@ func Unmarked(ev node.Event) node.Event {
 	return ev
 }
 
-// isOutdated reports whether the event is a result for a claim that has ended.
+// isOutdated reports whether the event is a result for a claim that has ended, or the report of a monitor that has.
 func (t *Claims) isOutdated(ev node.Event) bool {
 	r, isResult := ev.(result)
 	if !isResult {
 		return false
+	}
+	select {
+	case <-r.ended:
+		return true
+	default:
 	}
 	c := t.Claim(r.of.claim)
 	return !c.Running || c.Generation != r.of

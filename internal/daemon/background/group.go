@@ -63,6 +63,11 @@ func (g *Group) Post(ev node.Event) {
 // one of the same name. The generation tells the two apart, so that the executor can drop a result for the old one.
 func (g *Group) PostResult(of executor.Generation, ev node.Event) { g.Post(of.Result(g.redact(ev))) }
 
+// PostReport is like PostResult, but for a report of a monitor that runs until ctx ends. The report counts only until then.
+func (g *Group) PostReport(ctx context.Context, of executor.Generation, ev node.Event) {
+	g.Post(of.Report(ctx.Done(), g.redact(ev)))
+}
+
 // Send sends a value on a channel, unless ctx ends first. It reports whether the value was sent.
 func Send[T any](ctx context.Context, to chan<- T, value T) bool {
 	select {
