@@ -37,7 +37,7 @@ func Unmarked(ev node.Event) node.Event {
 	return ev
 }
 
-// isOutdated reports whether the event is a result for a claim that has ended, or the report of a monitor that has.
+// isOutdated reports whether the event is a result for a claim that has ended, or the report of a monitor that has ended.
 func (t *Claims) isOutdated(ev node.Event) bool {
 	r, isResult := ev.(result)
 	if !isResult {

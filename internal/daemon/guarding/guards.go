@@ -177,8 +177,8 @@ func (gs *Guards) watchGuards(ctx context.Context, g *services, a node.StartGuar
 		if ctx.Err() != nil {
 			return
 		}
-		// The node may order a start before it gets this report, as it does after a demotion. It must not take the report for the result of
-		// that start, or it would restart a database that has just begun its crash recovery.
+		// The node may order a start before it gets this report, as it does after a demotion. The report is then dropped. Otherwise the
+		// node would take it for the result of that start, and restart a database that has just begun its crash recovery.
 		gs.bg.PostReport(ctx, g.generation, started(a, err))
 	}
 }
