@@ -16,24 +16,41 @@ const tries = 100
 // SO_REUSEADDR can have it. Go does that for TCP listeners, and so do nginx and dnsmasq.
 func Hold(tb testing.TB, addr string) netip.AddrPort {
 	tb.Helper()
-	at, err := hold(tb, netip.MustParseAddr(addr))
+	both := netip.MustParseAddr(addr)
+	return holdAny(tb, both, both)
+}
+
+// HoldForMesh returns a port on which the members of a mesh can listen, over TCP and UDP, on any loopback address except 127.0.0.9.
+//
+// A port from [Hold] does not serve for that. It is reserved on one address only, and on another address an earlier outgoing connection
+// may still occupy it. So this port is reserved for TCP on all IPv4 addresses. A mesh does not share its UDP port with another socket, so
+// for UDP the port is reserved on 127.0.0.9. That keeps the kernel from giving it to a client that has not chosen an address.
+func HoldForMesh(tb testing.TB) uint16 {
+	tb.Helper()
+	return holdAny(tb, netip.IPv4Unspecified(), netip.MustParseAddr("127.0.0.9")).Port()
+}
+
+// holdAny calls hold until it finds a port that is free for UDP, too. It fails the test if it finds none.
+func holdAny(tb testing.TB, tcpAddr, udpAddr netip.Addr) netip.AddrPort {
+	tb.Helper()
+	at, err := hold(tb, tcpAddr, udpAddr)
 	for n := 1; errors.Is(err, unix.EADDRINUSE) && n < tries; n++ {
-		at, err = hold(tb, netip.MustParseAddr(addr))
+		at, err = hold(tb, tcpAddr, udpAddr)
 	}
 	if err != nil {
-		tb.Fatalf("hold a port of %s: %v", addr, err)
+		tb.Fatalf("hold a port of %s: %v", tcpAddr, err)
 	}
 	return at
 }
 
-// hold reserves a port of the address until the test ends.
-func hold(tb testing.TB, addr netip.Addr) (netip.AddrPort, error) {
+// hold reserves a port until the test ends, on one address for TCP and on one for UDP. It returns the UDP address.
+func hold(tb testing.TB, tcpAddr, udpAddr netip.Addr) (netip.AddrPort, error) {
 	tb.Helper()
-	_, at, err := bind(tb, unix.SOCK_STREAM, netip.AddrPortFrom(addr, 0))
+	_, at, err := bind(tb, unix.SOCK_STREAM, netip.AddrPortFrom(tcpAddr, 0))
 	if err != nil {
 		return at, err
 	}
-	udp, at, err := bind(tb, unix.SOCK_DGRAM, at)
+	udp, at, err := bind(tb, unix.SOCK_DGRAM, netip.AddrPortFrom(udpAddr, at.Port()))
 	if err != nil {
 		return at, err
 	}

@@ -3,6 +3,7 @@ package port
 import (
 	"errors"
 	"net"
+	"net/netip"
 	"syscall"
 	"testing"
 )
@@ -51,5 +52,43 @@ func TestHoldsAll(t *testing.T) {
 			t.Fatalf("%s twice", at)
 		}
 		seen[at.Port()] = true
+	}
+}
+
+// TestHoldForMesh occupies many ports of a member's address with outgoing connections, as earlier tests of a mesh do. The member must be
+// able to listen on each port that HoldForMesh returns afterwards.
+func TestHoldForMesh(t *testing.T) {
+	const many = 400
+	member := netip.MustParseAddr("127.0.73.1")
+	server, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(Hold(t, "127.0.0.1")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	for range many {
+		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: member.AsSlice()}}
+		client, err := dialer.DialContext(t.Context(), "tcp", server.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = client.Close() }) // nothing was sent that could be lost
+		accepted, err := server.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = accepted.Close() // the client keeps its port until the test ends
+	}
+	for range many {
+		at := netip.AddrPortFrom(member, HoldForMesh(t))
+		tcp, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(at))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = tcp.Close() // it has no connections
+		udp, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(at))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = udp.Close() // nothing was sent that could be lost
 	}
 }

@@ -76,7 +76,7 @@ func (s *siteUnderTest) shows(clusters string, problems int) {
 // A reload adds, removes and changes clusters of a witness. The other clusters are not affected, not even by errors
 // in a file.
 func TestWitnessOfManyClusters(t *testing.T) {
-	s := &siteUnderTest{t: t, dir: t.TempDir(), reload: make(chan struct{}), ended: make(chan error, 1), port: port.Hold(t, "127.0.0.9").Port()} // held at an address that nobody uses here
+	s := &siteUnderTest{t: t, dir: t.TempDir(), reload: make(chan struct{}), ended: make(chan error, 1), port: port.HoldForMesh(t)}
 	s.write("main", "include "+s.dir+"/*.conf\nwitness {\n endpoints http://"+port.Hold(t, "127.0.0.1").String()+"\n}\n")
 	s.cluster("a", "edge", "127.0.1.1")
 	s.cluster("b", "edge", "127.0.2.1") // a copy, with its own key
