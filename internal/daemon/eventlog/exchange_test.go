@@ -30,7 +30,7 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	return &site{t: t, port: port.Hold(t, "127.0.0.1").Port()}
+	return &site{t: t, port: port.HoldForMesh(t)}
 }
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
@@ -100,8 +100,12 @@ func (s *site) story(reader *Log, authors ...*Log) []status.Event {
 	return story
 }
 
-func (l *Log) tell(what status.What, claim, why string) {
+func (l *Log) tell(what status.What, claim, why string) { l.tellAt(time.Time{}, what, claim, why) }
+
+// tellAt records an entry with the given time. A zero time leaves it to the log's own clock.
+func (l *Log) tellAt(at time.Time, what status.What, claim, why string) {
 	e := timeline.New(what, l.self, why)
+	e.Time = at
 	e.Claim = claim
 	l.Note(e)
 }
@@ -113,8 +117,10 @@ func TestAThousandMovesReachEverybody(t *testing.T) {
 	stopA := s.start(a)
 	s.start(b)
 	for i := range 1020 {
-		a.tell(status.Released, fmt.Sprint("VI_", i), "an operator requested a handover")
-		b.tell(status.Holds, fmt.Sprint("VI_", i), "")
+		// The clocks of two logs can differ by up to a millisecond even on one host, so the test dates both entries of a move itself.
+		now := time.Now()
+		a.tellAt(now, status.Released, fmt.Sprint("VI_", i), "an operator requested a handover")
+		b.tellAt(now.Add(time.Millisecond), status.Holds, fmt.Sprint("VI_", i), "")
 	}
 	s.story(b, a)
 	stopA()
