@@ -380,7 +380,11 @@ func TestHostSpeaksFromItsOwnAddress(t *testing.T) {
 	static := func(prefix string) holding.Address {
 		return holding.Address{Prefix: netip.MustParsePrefix(prefix), Interface: "veth0"}
 	}
-	speaks := func(to, from string) bool { return strings.Contains(h.ip("route get "+to), "src "+from+" ") }
+	// Watch reorders the addresses by removing the first one. While the kernel promotes the next address, the subnet has no route
+	// for some microseconds, and "ip route get" would fail. So the test looks only between the Keeper's changes.
+	speaks := func(to, from string) bool {
+		return strings.Contains(await.Seen(t, h.ipAlone("route get "+to)), "src "+from+" ")
+	}
 	h.ip("link add only0 type veth peer name only1")
 	h.ip("link set only0 up")
 	only := static("10.8.0.6/24")
