@@ -182,8 +182,44 @@ func (h *host) mendDisk() error {
 	return os.RemoveAll(h.ballast())
 }
 
+// process is a live process of a host.
+type process struct {
+	pid int    // as the stage sees it
+	dir string // in /proc, which may belong to an outer namespace and then has other IDs
+}
+
 // processes returns the process IDs, as the stage sees them, of the live processes in the host's network namespace.
 func (h *host) processes(services bool) ([]int, error) {
+	found, err := h.findProcesses(services)
+	var pids []int
+	for _, p := range found {
+		pids = append(pids, p.pid)
+	}
+	return pids, err
+}
+
+// giveCPUWeight gives the host's daemon the share of the CPU that CPUWeight=1000 gives it in its systemd unit.
+//
+// The daemon has a session of its own. Many kernels share the CPU evenly among sessions, and the lab's raised priority then counts only
+// within each of them. A session with the nice value -10 gets about ten shares.
+func (h *host) giveCPUWeight() error {
+	found, err := h.findProcesses(false)
+	if err != nil {
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, p := range found {
+		if h.main != nil && p.pid == h.main.Process.Pid {
+			// This fails without root's privileges, or if the kernel does not share the CPU by sessions. The lab works without it.
+			_ = os.WriteFile(filepath.Join(p.dir, "autogroup"), []byte("-10"), 0)
+		}
+	}
+	return nil
+}
+
+// findProcesses returns the live processes in the host's network namespace. If services is false, it leaves out the guarded service.
+func (h *host) findProcesses(services bool) ([]process, error) {
 	want, err := namespaceID(fmt.Sprintf("/proc/self/fd/%d", h.ns))
 	if err != nil {
 		return nil, err
@@ -196,7 +232,7 @@ func (h *host) processes(services bool) ([]int, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot list processes: %w", err)
 	}
-	var pids []int
+	var found []process
 	for _, e := range entries {
 		dir := filepath.Join("/proc", e.Name())
 		if _, err := strconv.Atoi(e.Name()); err != nil {
@@ -216,9 +252,9 @@ func (h *host) processes(services bool) ([]int, error) {
 		if pid == os.Getpid() || !services && isService(dir) {
 			continue
 		}
-		pids = append(pids, pid)
+		found = append(found, process{pid: pid, dir: dir})
 	}
-	return pids, nil
+	return found, nil
 }
 
 func namespaceID(path string) (uint64, error) {

@@ -272,6 +272,12 @@ func (p *player) flap(ctx context.Context, h *host, step scenario.Step) error {
 // the history, not an error of the lab.
 func (p *player) order(ctx context.Context, step scenario.Step) (done bool, err error) {
 	h := p.net.hosts[step.Host]
+	// In a live upgrade, the new program has to start within the rest of the holder's permission, also beside many other scenarios.
+	if step.Do == scenario.TakeOver {
+		if err := h.giveCPUWeight(); err != nil {
+			return false, err
+		}
+	}
 	argv := p.setup.order(h, step)
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
