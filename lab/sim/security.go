@@ -146,9 +146,10 @@ func (w *World) lossExcuse(h *Host, claim int) excuse {
 		// The node before it handed over by its promise while it did not reach the witness, and then froze. Its record counts for
 		// longer than its promise.
 		return excuseFormerRecord
-	case w.Shape.Mode == arbiter.ModeLease && justTaken && h.secure(claim) <= h.disk.Enrolled.Outlast:
-		// The holder took the claim by votes, and has lost its voter. The witness is of no use to it yet, because a node with automatic
-		// timing had slowed down before the witness lost its records, and S9 makes the holder wait that long.
+	case w.Shape.Mode == arbiter.ModeLease && (justTaken || record.Holder == "") && h.secure(claim) <= h.disk.Enrolled.Outlast:
+		// The holder has only votes, because it has just taken the claim by them, or because its lease expired before the wiped witness
+		// came back. Now it has lost its voter. The witness is of no use to it yet, because a node with automatic timing had slowed down
+		// before the witness lost its records, and S9 makes the holder wait that long.
 		return excuseNewWitness
 	case w.Shape.Mode == arbiter.ModeQuorum && justTaken:
 		// Two bid for it at the same time. A voter that promised it to the other one is free again some moments after this node's first

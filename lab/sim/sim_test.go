@@ -102,6 +102,12 @@ func TestSimSomeStories(t *testing.T) {
 	t.Run("patch days", func(t *testing.T) { patchDays.check(t, compute.Seeds(t, 5)) })
 }
 
+// In this story, a witness that was slow is wiped, and stays away until the holder's lease has expired. It returns in the instant in which
+// the only voter loses power. The holder then has to let go before it has watched the witness for long enough, which breaks no rule.
+func TestSimAWipedWitnessReturnsAsTheVoterDies(t *testing.T) {
+	clusters.check(t, []uint64{121036081})
+}
+
 // TestSimNamesDiffer plays stories in which the files have different names for the claims. An address still has at most
 // one holder.
 func TestSimNamesDiffer(t *testing.T) {
