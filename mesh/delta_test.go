@@ -10,6 +10,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/load"
 )
 
 func FuzzDelta(f *testing.F) {
@@ -54,8 +55,12 @@ func (h *labHost) shortPacketsIn(t *testing.T, window time.Duration) (count int)
 }
 
 // A calm cluster passes nothing on, and sends only deltas. A link that breaks then is bridged before anybody counts as dead.
+//
+// A report that is 0.1 s late makes the members pass reports on for the next 10 s, and the repetition of a report that was published only
+// once is usually that late. So the test skips those 10 s before each attempt. It has the machine to itself, because other heavy tests
+// would delay further reports.
 func TestCalmClusterSendsLittle(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	inLabOfClass(t, load.Exclusive, func(t *testing.T, l *lab) {
 		l.boot(t, "lb01", "lb02", "w1")
 		for _, h := range l.hosts {
 			calm := arbiter.Report{Incarnation: 9, Mode: arbiter.ModeLease, Wait: 3 * time.Second, Witness: h.name == "w1"}
@@ -66,6 +71,9 @@ func TestCalmClusterSendsLittle(t *testing.T) {
 		// So each attempt counts afresh, and the test waits for 3 s in which the cluster is calm.
 		var mark int
 		await.That(t, "lb02 gets the reports of lb01 only directly, and most reports as deltas", func() bool {
+			for _, h := range l.hosts {
+				h.do(t, order{Outwait: true})
+			}
 			mark = lb02.mark()
 			short := lb02.shortPacketsIn(t, 3*time.Second)
 			_, relayed := longestGap(lb02.since(mark), "lb01", "w1")

@@ -62,6 +62,8 @@ type order struct {
 	Use     *Networks
 	Advert  *[2]string // claim and interface; it counts for an hour
 	Paths   bool
+	NextTo  string // asks for the number of the next packet of reports to this peer
+	Outwait bool   // acts as if the time had passed for which a link is distrusted after a late report
 }
 
 // hostConfig is the part of a Config that can be sent.
@@ -79,6 +81,7 @@ type note struct {
 	Err    string
 	Counts *Counts
 	Paths  []Path
+	Next   uint64
 }
 
 // runHost is the main function of a host's process. It carries out orders until the pipe is closed.
@@ -134,6 +137,16 @@ func (h *host) do(o order, done *note) error {
 		h.mesh.Advertised(o.Advert[0], o.Advert[1], time.Hour)
 	case o.Paths:
 		done.Paths = h.mesh.Paths()
+	case o.NextTo != "":
+		h.mesh.mu.Lock()
+		defer h.mesh.mu.Unlock()
+		done.Next = h.mesh.losses.Next(boottime.Now(), o.NextTo).Number
+	case o.Outwait:
+		h.mesh.mu.Lock()
+		defer h.mesh.mu.Unlock()
+		for _, p := range *h.mesh.peers.Load() {
+			p.lossyUntil = p.lossyUntil.Add(-distrustIntervals * h.mesh.cfg.Interval)
+		}
 	case o.Stop:
 		h.stop()
 		return <-h.ended
@@ -172,6 +185,12 @@ func shell(script string) error {
 // inLab runs body in a new lab.
 func inLab(t *testing.T, body func(t *testing.T, l *lab)) {
 	t.Helper()
+	inLabOfClass(t, load.Cluster, body)
+}
+
+// inLabOfClass runs body in a new lab, once the machine has room for a test of that class.
+func inLabOfClass(t *testing.T, class load.Class, body func(t *testing.T, l *lab)) {
+	t.Helper()
 	if os.Getenv(labEnv) == t.Name() {
 		for _, line := range []string{"ip link set lo up", "ip link add br0 type bridge", "ip link set br0 up"} {
 			if err := shell(line); err != nil {
@@ -181,7 +200,7 @@ func inLab(t *testing.T, body func(t *testing.T, l *lab)) {
 		body(t, &lab{hosts: make(map[string]*labHost)})
 		return
 	}
-	load.Take(t, load.Cluster)
+	load.Take(t, class)
 	for _, tool := range []string{"ip", "nft"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			noLab(t, err)

@@ -36,9 +36,16 @@ func (m *Mesh) countPacket(from *peer, e envelope, head loss.Head, by kindOfPath
 	}
 }
 
-// usedNumber notes that a packet with the number from the meter is on its way to a peer.
+// usedNumber notes that a packet with the number from the meter is about to be sent to a peer.
+//
+// A peer that this member has not heard for a while rejects the packets that reach it, because they fail the replay check. The network
+// has not lost those packets, so they use up no number, and the peer sees no gap for them. An interruption of both directions still
+// makes its gap, because its first packets are numbered.
 func (m *Mesh) usedNumber(to *peer) {
+	now := boottime.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.losses.Sent(to.Name)
+	if m.book.CanProve(to.Name, now) {
+		m.losses.Sent(to.Name)
+	}
 }

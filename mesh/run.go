@@ -199,12 +199,12 @@ func (m *Mesh) sendReports(peers []*peer, leaving bool) {
 		}
 		packets, streams := packReports(head, encoded.to(p.Name, wanted[i], known[i], busy[i]))
 		also := m.detour(letter{to: p})
+		if len(packets) > 0 {
+			m.usedNumber(p)
+		}
 		for _, b := range packets {
 			form, body := m.shorten(p, also, b)
 			m.sendPacket(p, also, m.envelop(p, form, body))
-		}
-		if len(packets) > 0 {
-			m.usedNumber(p)
 		}
 		if len(streams) > 0 {
 			m.sendLong(p, also, streams, 1) // at most one: reports that wait for an unfinished stream would be outdated

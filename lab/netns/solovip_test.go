@@ -92,10 +92,12 @@ func playRuns(t *testing.T, chosen func(run string) bool) {
 			runs[scenario.Lease] = append(runs[scenario.Lease], s.Name)
 		}
 	}
-	// Two scenarios are not shipped: the one in the documentation, and one that begins with two holders. While a node's
-	// daemon is down, nobody removes an address that somebody adds there.
+	// These scenarios are not shipped: the one in the documentation, one about the measuring of packet loss, and one that begins with two
+	// holders. While a node's daemon is down, nobody removes an address that somebody adds there.
 	others := map[string]scenario.Scenario{}
-	for _, s := range []scenario.Scenario{documented(t), parsed(t, "testdata/comes-up-holding.scenario")} {
+	for _, s := range []scenario.Scenario{
+		documented(t), parsed(t, "testdata/heard-late.scenario"), parsed(t, "testdata/comes-up-holding.scenario"),
+	} {
 		others[s.Name] = s
 		runs[scenario.Lease] = append(runs[scenario.Lease], s.Name)
 	}

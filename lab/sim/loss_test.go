@@ -136,6 +136,34 @@ func TestSimOtherTroubleIsNoLossyPort(t *testing.T) {
 	}
 }
 
+// After an interruption, one direction may return later than the other, for example while ARP is resolved. The packets of the first
+// direction then arrive, but soon fail the replay check. That must not count as a second interruption.
+func TestSimAnInterruptionWhoseDirectionsEndApartNamesNobody(t *testing.T) {
+	for name, cutLate := range map[string]func(m *meter, peer string){
+		"n1 is heard late": func(m *meter, peer string) { m.Cut("n1", peer, sim.All()...) },
+		"n1 hears late":    func(m *meter, peer string) { m.Cut(peer, "n1", sim.All()...) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			for both := 300 * time.Millisecond; both < 3*time.Second; both += 400 * time.Millisecond {
+				for lag := 300 * time.Millisecond; lag < 3*time.Second; lag += 600 * time.Millisecond {
+					m := newMeter(t, 1, arbiter.ModeLease, byScript)
+					m.cutOff()
+					m.pass(both)
+					m.Heal()
+					cutLate(m, "n2")
+					cutLate(m, "w1")
+					m.pass(lag)
+					m.Heal()
+					m.watchForBlame(10 * time.Second)
+					if m.blamed > 0 {
+						t.Errorf("a port was blamed after an interruption of %v that lasted %v longer in one direction", both, lag)
+					}
+				}
+			}
+		})
+	}
+}
+
 // watchForBlame lets time pass, and adds the time during which n2's status names some member's port to m.blamed.
 func (m *meter) watchForBlame(length time.Duration) {
 	const step = 500 * time.Millisecond

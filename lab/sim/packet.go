@@ -64,7 +64,9 @@ func (m *membership) post(to int, p packet) bool {
 	}
 	if p.report != nil && p.from == m.self && p.to == to {
 		p.number = m.losses.Next(self.now(), w.memberName(to))
-		m.losses.Sent(w.memberName(to))
+		if m.fresh.CanProve(w.memberName(to), self.now()) {
+			m.losses.Sent(w.memberName(to))
+		}
 	}
 	w.record(p)
 	if !w.carries(m.self, to) {

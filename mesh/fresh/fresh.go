@@ -15,6 +15,9 @@ import "time"
 // the default timing a holder counts as dead only after a longer time than this.
 const Limit = 2 * time.Second
 
+// travelTime is how long a message is assumed to need at most, from being made until its receiver judges it.
+const travelTime = 500 * time.Millisecond
+
 // A member whose messages are not proven is greeted greetBurst times at once, and then every greetEvery.
 // Somebody who replays recorded packets cannot make a member send more than that.
 const (
@@ -70,6 +73,12 @@ func NewBook(run uint64) *Book {
 // Prove returns the proof for a message to a member that is made now.
 func (b *Book) Prove(to string, now time.Time) Proof {
 	return Proof{Made: b.stamp(now), Echo: b.other(to).made}
+}
+
+// CanProve reports whether the known stamp of a member is new enough to prove a message that is made now. That is an estimate: the
+// member may have restarted, or may read the message sooner or later than assumed. So a caller should send the message in either case.
+func (b *Book) CanProve(to string, now time.Time) bool {
+	return now.Sub(b.other(to).said) <= Limit-travelTime
 }
 
 // Greeting returns the proof for the answer to an unproven message. Its echo is that message's own stamp, which

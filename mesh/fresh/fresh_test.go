@@ -236,3 +236,21 @@ func (w *world) arrive(t *testing.T, s said) {
 		}
 	}
 }
+
+func TestCanProveEndsBeforeTheReceiverRejects(t *testing.T) {
+	sender := fresh.NewBook(7)
+	receiver := fresh.NewBook(9)
+	if sender.CanProve("lb02", at(1000)) {
+		t.Error("the sender expects to be believed by a member that it has never heard")
+	}
+	sender.Judge("lb02", receiver.Greeting(sender.Prove("lb02", at(1000)), at(1000)), at(1000))
+	if !sender.CanProve("lb02", at(2000)) {
+		t.Error("the sender has given up after a silence of one second")
+	}
+	for now := 1000; now < 4000; now += 100 {
+		const travel = 500
+		if sender.CanProve("lb02", at(now)) && !receiver.Judge("lb01", sender.Prove("lb02", at(now)), at(now+travel)).Proven {
+			t.Errorf("the receiver rejects the message of %d ms, which the sender expected to be accepted", now)
+		}
+	}
+}

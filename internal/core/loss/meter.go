@@ -79,7 +79,7 @@ func (m *Meter) pathTo(peer string) *path {
 	return m.paths[peer]
 }
 
-// Next returns the head of the next packet to a peer. Call [Meter.Sent] if a packet with that head is really sent.
+// Next returns the head of the next packet to a peer. Call [Meter.Sent] if that packet is sent, and the peer can accept it.
 func (m *Meter) Next(now time.Time, peer string) Head {
 	p := m.pathTo(peer)
 	head := Head{Number: p.sent + 1, Gaps: uint16(p.inboundGaps(now))}
@@ -103,7 +103,7 @@ func (m *Meter) Receive(now time.Time, peer string, run uint64, head Head) {
 	case head.Number < p.latest.Number: // it has been overtaken
 		p.missing -= min(p.missing, 1)
 		return
-	case head.Number == p.latest.Number: // the reports did not fit into one packet
+	case head.Number == p.latest.Number: // the reports did not fit into one packet, or the peer expected them to be rejected
 		return
 	default:
 		if p.missing == 0 {
