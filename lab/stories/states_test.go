@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/status"
@@ -52,6 +53,8 @@ type state struct {
 	does []string // what breaks it: HOST: COMMAND
 	undo []string
 	gone []string // the members that cannot be asked meanwhile
+	// failsLate is set if a start of the service may be under way during the repair, and fail after the operator has resumed the guard.
+	failsLate bool
 }
 
 // The commands that several states need.
@@ -89,7 +92,12 @@ var states = []state{
 	},
 	{what: "a tracked interface is down", does: []string{"lb02: ip link set uplink down"}, undo: []string{"lb02: ip link set uplink up"}},
 	{what: "the web server cannot start on one balancer", does: []string{"lb01: " + noNginx + "; systemctl kill -s KILL nginx"}, undo: []string{"lb01: " + nginxBack}},
-	{what: "the web server cannot start anywhere", does: []string{"lb02: " + noNginx, "lb01: " + noNginx + "; systemctl kill -s KILL nginx"}, undo: []string{"lb01: " + nginxBack, "lb02: " + nginxBack, resumeAgain("lb01"), resumeAgain("lb02")}},
+	{
+		what:      "the web server cannot start anywhere",
+		does:      []string{"lb02: " + noNginx, "lb01: " + noNginx + "; systemctl kill -s KILL nginx"},
+		undo:      []string{"lb01: " + nginxBack, "lb02: " + nginxBack},
+		failsLate: true,
+	},
 	{what: "the web server was stopped during a pause", does: []string{"lb01: solovip guard pause web --for 10m; systemctl stop nginx"}, undo: []string{"lb01: solovip guard resume web"}},
 	{what: "an upgrade was installed during a pause", does: []string{"lb01: solovip guard pause web --for 10m; dpkg -i /srv/1.1.0.deb"}, undo: []string{"lb01: solovip guard resume web; solovip node --take-over"}},
 	{what: "all balancers are in standby", does: []string{"lb02: solovip standby on --yes", "lb01: solovip standby on --yes"}, undo: []string{"lb01: solovip standby off", "lb02: solovip standby off"}},
@@ -268,9 +276,32 @@ func TestBrokenStates(t *testing.T) {
 	}
 }
 
-// resumeAgain returns the step of an operator who follows the status. A start that was under way during the repair may fail after it.
-func resumeAgain(host string) string {
-	return host + `: timeout 60 sh -c 'while solovip status | grep -qE "^DOWN|on ` + host + `: its guarded"; do solovip guard resume web; sleep 0.5; done'`
+// judgement returns the verdict and the problems that `solovip status --json` prints on a balancer.
+func (s *site) judgement(name string) (says status.Judgement, err error) {
+	err = json.NewDecoder(strings.NewReader(s.do(name + ": solovip status --json"))).Decode(&says)
+	return says, err
+}
+
+// resumeAgain acts as an operator who follows the status. It resumes the guard on each balancer that reports an outage or a failure of its
+// own service, until both balancers are OK.
+func (s *site) resumeAgain(t *testing.T) {
+	t.Helper()
+	s.await(t, time.Minute, func() (missing string) {
+		for _, name := range []string{"lb01", "lb02"} {
+			says, err := s.judgement(name)
+			if err != nil {
+				return fmt.Sprintf("cannot read the status of %s: %v", name, err)
+			}
+			failedHere := func(p health.Problem) bool { return p.Kind == health.SpareService && p.Member == name }
+			if says.Verdict == health.Down || slices.ContainsFunc(says.Problems, failedHere) {
+				s.do(name + ": solovip guard resume web")
+			}
+			if says.Verdict != health.OK {
+				missing = "not well after the repair: " + name + " says " + says.Why
+			}
+		}
+		return missing
+	})
 }
 
 // play breaks the cluster, looks at what the members say, and mends it.
@@ -298,14 +329,17 @@ func (s *site) play(t *testing.T, broken state, want row, alerts *alertTests) {
 	for _, step := range broken.undo {
 		t.Logf("%s\n%s", step, s.do(step))
 	}
+	if broken.failsLate {
+		s.resumeAgain(t)
+	}
 	s.well(t)
 }
 
 // plain checks that no problem of a member is a chain of colons. What another program has said stands in brackets.
 func (s *site) plain(t *testing.T, name string) {
 	t.Helper()
-	var says status.Judgement
-	if err := json.NewDecoder(strings.NewReader(s.do(name + ": solovip status --json"))).Decode(&says); err != nil || len(says.Problems) == 0 {
+	says, err := s.judgement(name)
+	if err != nil || len(says.Problems) == 0 {
 		t.Errorf("%s names no problem in JSON: %v", name, err)
 	}
 	quoted := regexp.MustCompile(`\(.*\)`)
