@@ -38,7 +38,7 @@ const remember = `const main = document.querySelector("main"), text = (e) => e?.
 new MutationObserver(() => {
 	const card = (name) => text([...main.querySelectorAll("li")].find((li) => text(li.querySelector("h3")) === name));
 	if (card("n1").includes("unreachable") && card("n1").includes("just now")) window.contradiction = card("n1");
-	const history = text(main.querySelector(".lane p")), gap = main.querySelector(".lane .bad rect");
+	const history = text(main.querySelector(".lane p")), gap = [...main.querySelectorAll(".lane .bad rect")].at(-1);
 	if (card("VI_1").includes("held by n2") && card("n1").includes("unreachable") && gap)
 		window.seen ??= {claim: card("VI_1"), history, gap: gap.getBoundingClientRect().width};
 }).observe(main, {subtree: true, childList: true, characterData: true})`
@@ -92,7 +92,9 @@ func TestPageShowsAFailover(t *testing.T) {
 		Gap           float64 `json:"gap"` // in pixels
 	}
 	b.Eval(&page, "return {contradiction: window.contradiction ?? '', ...window.seen}")
-	history := regexp.MustCompile(`^n2 from \S+, no known holder from \S+, n1 from [^,]+(, no known holder from \S+)?$`)
+	// The history begins with the latest change. Its end depends on the order in which the daemons became ready: if n1 was a little late,
+	// n2 held the VIP first.
+	history := regexp.MustCompile(`^n2 from \S+, no known holder from \S+, n1 from \S+`)
 	if page.Contradiction != "" || !strings.Contains(page.Claim, "10.77.0.100") || !history.MatchString(page.History) || page.Gap < 10 {
 		t.Errorf("the page has shown %+v:\n%s", page, strings.Join(said, "\n"))
 	}
