@@ -94,7 +94,8 @@ func TestPageShowsAFailover(t *testing.T) {
 	b.Eval(&page, "return {contradiction: window.contradiction ?? '', ...window.seen}")
 	// The history begins with the latest change. Its end depends on the order in which the daemons became ready: if n1 was a little late,
 	// n2 held the VIP first.
-	history := regexp.MustCompile(`^n2 from \S+, no known holder from \S+, n1 from \S+`)
+	const beforeN1 = `(, (n2|no known holder) from \S+(, and \d earlier periods)?)?`
+	history := regexp.MustCompile(`^n2 from \S+, no known holder from \S+, n1 from \S+` + beforeN1 + `$`)
 	if page.Contradiction != "" || !strings.Contains(page.Claim, "10.77.0.100") || !history.MatchString(page.History) || page.Gap < 10 {
 		t.Errorf("the page has shown %+v:\n%s", page, strings.Join(said, "\n"))
 	}
