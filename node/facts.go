@@ -137,6 +137,7 @@ func (v view) renews(p *peer) bool {
 // claimFacts returns what is wrong with the claim on this node.
 func (s claimView) claimFacts() diagnose.Claim {
 	c := diagnose.Claim{Name: s.cfg.Name, Conflicts: stations(s), Services: s.serviceFacts(), Health: s.healthFacts()}
+	c.Releasing = s.leavesUnserved()
 	// unproven means that this node failed when it last held the claim.
 	if s.unproven() && s.failedByVIP() && c.Services.Problem == (diagnose.Row{}) {
 		c.Services = diagnose.Services{Problem: diagnose.VIPFailedBefore, Detail: s.damping.Trial().Failed}

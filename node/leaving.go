@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/vrrp"
@@ -24,6 +25,16 @@ type leaving struct {
 	releaseReason
 	off   bool      // the addresses are verified to be off
 	retry time.Time // when the removal is repeated if it has not succeeded
+	// unserved says that the outage is longer than that of an ordinary release: the guarded services were not serving when the release
+	// began, or a removal has failed.
+	unserved bool
+}
+
+// leavesUnserved reports whether this node is releasing the claim during an outage, and still tells the other members that it holds the
+// claim, because the addresses may be on. If that report listed no problem, they would assume that clients are served.
+func (c *claim) leavesUnserved() bool {
+	l, leaves := c.phase.(*leaving)
+	return leaves && l.unserved && !l.off
 }
 
 // letGo begins to let go of the claim: it shuts the gate and removes the addresses at once. If the permission has
@@ -40,6 +51,7 @@ func (c *claim) letGo(now time.Time, f releaseReason, cause fencing.Cause) {
 	giveBack(c)
 	f.forced = !c.permission.Permitted(now)
 	l := &leaving{releaseReason: f, retry: now.Add(retryEvery)}
+	l.unserved = c.hasGuards() && c.at(now).condition() != arbiter.Serving
 	c.enter(now, l)
 	c.again(l.retry)
 	c.n.emit(ShutGate{Claim: c.cfg.Name, Forced: l.forced || cause != "" && cause != fencing.Operator})
@@ -81,6 +93,7 @@ func (l *leaving) removed(now time.Time, c *claim, err error) {
 	}
 	c.n.fencings.step(now, c, wording.StepAddressesOff, err)
 	if err != nil {
+		l.unserved = true
 		tellFailure(c.n, c.cfg.Name, wording.AddressesNotRemoved, err)
 	}
 }

@@ -93,8 +93,9 @@ func (s claimView) serviceFacts() diagnose.Services {
 	is := func(problem diagnose.Row, names, detail string) diagnose.Services {
 		return diagnose.Services{Problem: problem, Names: names, Detail: detail, IDs: s.cfg.Services}
 	}
-	// serves says that this node has the claim, so that the services which run only on the holder (Guarded) should be up.
-	down := s.cfg.Guarded && s.serves() && !only.Up()
+	// serves says that this node has the claim, so that the services which run only on the holder (Guarded) should be up. The other members
+	// count this node as the holder a little earlier, while it is Adding the VIPs. Without a problem in that report, they would say OK.
+	down := s.cfg.Guarded && (s.serves() || s.is(Adding)) && !only.Up()
 	paused := s.early(s.services.PausedUntil)
 	if f := s.successionFacts(); f.Problem != (diagnose.Row{}) && !paused {
 		return f
@@ -156,15 +157,17 @@ func (s claimView) serviceFacts() diagnose.Services {
 	return diagnose.Services{}
 }
 
-// comesUp reports whether the holder's services are being started. For a service with roles, that includes the first start of the
-// server, which precedes its promotion.
+// comesUp reports whether the holder's services are being started, or will be as soon as the VIPs have been added. For a service with
+// roles, that includes the first start of the server, which precedes its promotion.
 func (s claimView) comesUp() bool {
 	only := s.services.Held.State()
 	always := &s.services.Always
 	firstStartOfServer := s.cfg.Stateful.Roles && always.State() == service.Starting && always.Why() == ""
 	awaitsServer := firstStartOfServer && only == service.Stopped && !s.servicesWait()
+	// Adding includes the time in which the guards that come before the VIP wait for the previous holder's, but serves is true then.
+	awaitsVIPs := s.is(Adding) && !s.serves()
 	// Prepared is the middle of a start: the services that come before the VIP are running, and the others will follow.
-	return only == service.Starting || only == service.Prepared || awaitsServer
+	return only == service.Starting || only == service.Prepared || awaitsServer || awaitsVIPs
 }
 
 // whyDown says why the holder's services do not run.

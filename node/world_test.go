@@ -49,6 +49,8 @@ type world struct {
 	turn    time.Duration // the shortest time between two ticks, as in the daemon
 	ticked  time.Time
 	problem string
+
+	published func(arbiter.Report) // gets each of the node's reports; may be nil
 }
 
 // peerSim is another node: its reports and answers, its adverts, and its lease.
@@ -244,8 +246,12 @@ func (w *world) do(a Action) Event {
 		if w.node.Clear() {
 			w.petted = time.Time{} // it is stopped
 		}
-	case StoreChecks, StoreTrial, RunCheck:
-	case Begin, End, Moved, StoreRuns, Rejoin, UseMembers, SendAdvert, ArmGate, ShutGate, Announce, Notify, Publish, Reply, Respond, StoreStandby, StoreWitness, Tell, WriteFencing:
+	case Publish:
+		if w.published != nil {
+			w.published(a.Report)
+		}
+	case StoreChecks, StoreTrial, RunCheck, StoreStandby, StoreWitness, WriteFencing:
+	case Begin, End, Moved, StoreRuns, Rejoin, UseMembers, SendAdvert, ArmGate, ShutGate, Announce, Notify, Reply, Respond, Tell:
 	}
 	return nil
 }

@@ -107,6 +107,7 @@ type Claim struct {
 	Conflicts []status.Conflict // other hosts that use the claim's addresses while it is held here
 	Rival     string            // a member that sends VRRP adverts of a higher priority during those conflicts
 	Services  Services
+	Releasing bool            // this node serves no clients, but still reports that it holds the claim, because the VIPs may not be off yet
 	Discarded *vrrp.Discarded // why the holder's adverts are not accepted
 	Fencing   *fencing.Record // set while this node is fenced: it has had to give the claim up, and may not take it until that is cleared
 	Rescuable bool            // this node is fenced, and only a forced takeover (`solovip take`) would help
@@ -118,7 +119,8 @@ type Claim struct {
 
 // Healthy reports whether no rule would find a problem in c.
 func (c Claim) Healthy() bool {
-	return len(c.Conflicts)+len(c.Instances)+len(c.Health) == 0 && c.Services.Problem == Row{} && c.Discarded == nil && c.Fencing == nil
+	listsAreEmpty := len(c.Conflicts)+len(c.Instances)+len(c.Health) == 0
+	return listsAreEmpty && c.Services.Problem == Row{} && c.Discarded == nil && c.Fencing == nil && !c.Releasing
 }
 
 // Services is what is wrong with the guarded services of a claim, which are those that solovip starts and stops. The zero value means that

@@ -80,6 +80,9 @@ func (all *problems) addClaim(n *Node, c *Claim) {
 		all.add(s.Problem, subject{claim: c.Name, about: strings.Join(s.IDs, " ")}, s.Names, s.Detail, s.command(c.Name),
 			quote.Duration(s.Limit))
 	}
+	if c.Releasing {
+		all.add(stillReleasing, subject{claim: c.Name})
+	}
 	// Discarded is set if this node rejects the holder's adverts, for example because of a wrong password.
 	d := c.Discarded
 	if d != nil {

@@ -194,7 +194,12 @@ var (
 //nolint:gochecknoglobals // a table
 var (
 	// For local.go.
-	standby     = Row{health.Standby, health.Degraded, "this node is in standby mode, and takes no VIP", "solovip standby off"}
+	standby        = Row{health.Standby, health.Degraded, "this node is in standby mode, and takes no VIP", "solovip standby off"}
+	stillReleasing = Row{
+		health.NoHolder, health.Down,
+		"this node is releasing the VIP, but has not removed it yet",
+		"solovip status --watch; if the problem persists: journalctl -u solovip",
+	}
 	ledgerFails = Row{
 		health.Ledger, health.Degraded,
 		"the fencing history cannot be written ({1})",
