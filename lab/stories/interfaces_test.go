@@ -39,7 +39,14 @@ func TestAnInterfaceForEachInstance(t *testing.T) {
 		m.solovip(m.write("a.conf", blocks+each(fmt.Sprintf("vrrp_instance VI_# {\ninterface v#\nvirtual_router_id 1\npriority %d\nadvert_int 2\n"+
 			"virtual_ipaddress {\n10.#.1.1/24\n}\nvirtual_routes {\n172.21.#.0/24 via 172.20.#.1 dev v#\n}\n}", priority)), 0o644))
 	}
-	tokens := func() []string { return regexp.MustCompile(`"token": ?\d+`).FindAllString(n1.says("--json"), -1) }
+	// The status also has the tokens that n2 last reported. Those may lag behind, so only the holder's own are compared.
+	tokens := func() (held []int) {
+		s, _ := n1.status()
+		for _, c := range s.Claims {
+			held = append(held, c.Token)
+		}
+		return held
+	}
 	settled := func() bool { _, code := n1.command("status"); return code == 0 }
 	start(n2, 100)
 	n2.holdsAll(networks)
