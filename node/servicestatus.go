@@ -164,7 +164,8 @@ func (s claimView) comesUp() bool {
 	always := &s.services.Always
 	firstStartOfServer := s.cfg.Stateful.Roles && always.State() == service.Starting && always.Why() == ""
 	awaitsServer := firstStartOfServer && only == service.Stopped && !s.servicesWait()
-	// Adding includes the time in which the guards that come before the VIP wait for the previous holder's, but serves is true then.
+	// A node with before_address guards is also in the phase Adding while it waits for the previous holder's services to stop. The status
+	// has a better explanation for that wait, so the test of serves leaves it out.
 	awaitsVIPs := s.is(Adding) && !s.serves()
 	// Prepared is the middle of a start: the services that come before the VIP are running, and the others will follow.
 	return only == service.Starting || only == service.Prepared || awaitsServer || awaitsVIPs
