@@ -20,16 +20,19 @@ type runner struct {
 
 func (r runner) runStages(ctx context.Context, budget time.Duration) {
 	heavy := r.runLight(ctx)
-	in := func(stages ...stage) []job {
-		return slices.DeleteFunc(slices.Clone(heavy), func(j job) bool { return !slices.Contains(stages, j.stage) })
+	in := func(wanted stage) []job {
+		return slices.DeleteFunc(slices.Clone(heavy), func(j job) bool { return j.stage != wanted })
 	}
 	r.report.expect(len(heavy))
 	r.runTogether(ctx, in(stageBuilds))
+	daemonsEnded := make(chan struct{})
 	var beside sync.WaitGroup
-	beside.Go(func() { r.runTogether(ctx, in(stageEmulators, stageComputations)) })
+	beside.Go(func() { r.runTogether(ctx, in(stageEmulators)) })
+	beside.Go(func() { r.runComputations(ctx, in(stageComputations), daemonsEnded) })
 	r.runTogether(ctx, in(stageDaemons))
 	r.runTogether(ctx, in(stageScenarios))
 	r.runTogether(ctx, in(stageRaced))
+	close(daemonsEnded)
 	beside.Wait()
 	for _, j := range in(stageExclusive) {
 		r.runOneByOne(ctx, j)
@@ -37,7 +40,7 @@ func (r runner) runStages(ctx context.Context, budget time.Duration) {
 	round := in(stageComputations)
 	for len(round) > 0 && time.Since(r.report.begin) < budget {
 		r.report.expect(len(round))
-		r.runTogether(ctx, round)
+		r.runComputations(ctx, round, daemonsEnded)
 	}
 }
 
@@ -108,6 +111,32 @@ func (r runner) runTogether(ctx context.Context, jobs []job) {
 	var running sync.WaitGroup
 	for _, j := range jobs {
 		running.Go(func() { r.runJob(ctx, j) })
+	}
+	running.Wait()
+}
+
+// runComputations runs tests that fill one core each. The simulator has most of them, and a single process would work through those
+// while the other cores are idle. So each test gets a process of its own. A package runs one test at a time until daemonsEnded is closed,
+// because the daemons need the CPU more urgently. After that, it runs a test on each core.
+func (r runner) runComputations(ctx context.Context, jobs []job, daemonsEnded <-chan struct{}) {
+	var running sync.WaitGroup
+	for _, j := range jobs {
+		r.report.expect(len(j.tests) - 1)
+		waiting := make(chan string, len(j.tests))
+		for _, name := range j.tests {
+			waiting <- name
+		}
+		close(waiting)
+		for core := range runtime.GOMAXPROCS(0) {
+			running.Go(func() {
+				if core > 0 {
+					<-daemonsEnded
+				}
+				for name := range waiting {
+					r.runJob(ctx, job{kind: j.kind, tests: []string{name}})
+				}
+			})
+		}
 	}
 	running.Wait()
 }
