@@ -6,7 +6,8 @@
 //  1. It compiles each package's tests, and runs the light ones. Each heavy test skips, and tells its class: see package load.
 //  2. The tests that build programs and packages run.
 //  3. The heavy tests run, as many at a time as package load admits: the stories, the lab's scenarios, the raced stories. Those with a
-//     clock of their own run beside them, at a lower priority. The computations that are left afterwards spread over all cores.
+//     clock of their own run beside them, at a lower priority. Once the stories and scenarios have ended, the remaining
+//     computations use every core.
 //  4. The tests that bound a time run, one at a time.
 //
 // The target shake looks for flaky tests. It repeats the tests that -only or -base chooses beside a busy core, and pauses each test
