@@ -13,11 +13,12 @@ import (
 	"time"
 )
 
-// tailOfFailure is how many bytes of a failed test's output are printed. -v prints all.
-const tailOfFailure = 12_000
-
-// headOfFailure is how many are printed at once. The run may go on for an hour before it prints the others.
-const headOfFailure = 3000
+// The summary prints this many bytes from the start and from the end of a failed test's output, and -v prints all of it. The start is
+// also printed as soon as the test fails, because the run may go on for an hour.
+const (
+	headOfFailure = 3000
+	tailOfFailure = 12_000
+)
 
 // report prints the progress of a run, and its end. It is safe for concurrent use.
 type report struct {
@@ -153,7 +154,7 @@ func (r *report) finish(skipsFail bool) bool {
 		fmt.Fprintf(r.out, "%6.0f s  %s\n", t.took.Seconds(), t.test)
 	}
 	for _, f := range r.failed {
-		fmt.Fprintf(r.out, "\n--- FAIL: %s\n%s", f.test, f.text[max(0, len(f.text)-tailOfFailure):])
+		fmt.Fprintf(r.out, "\n--- FAIL: %s\n%s", f.test, withoutMiddle(f.text))
 	}
 	if len(r.skipped) > 0 {
 		fmt.Fprint(r.out, "\nLeft out, because this host lacks something:\n", leftOut(r.skipped))
@@ -163,6 +164,16 @@ func (r *report) finish(skipsFail bool) bool {
 	}
 	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", r.passed, len(r.failed), len(r.skipped))
 	return r.passed > 0 && len(r.failed) == 0 && (!skipsFail || len(r.skipped) == 0)
+}
+
+// withoutMiddle shortens the output of a failed test. Many tests say first what is wrong, and then print long logs.
+func withoutMiddle(text string) string {
+	middle := len(text) - headOfFailure - tailOfFailure
+	if middle <= 0 {
+		return text
+	}
+	gap := fmt.Sprintf("\n    [%d bytes are left out; TESTFLAGS=-v prints them]\n", middle)
+	return text[:headOfFailure] + gap + text[headOfFailure+middle:]
 }
 
 // leftOut lists the reasons. Under each it names a few tests, or else counts them by package.
