@@ -43,13 +43,31 @@ func Start(tb testing.TB) *Browser {
 	b.command(http.MethodPost, "", map[string]any{"capabilities": map[string]any{"alwaysMatch": map[string]any{
 		"goog:chromeOptions": map[string]any{"binary": chromium, "args": []string{
 			"--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--disable-background-networking",
-			"--user-data-dir=" + tb.TempDir(), "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+			"--user-data-dir=" + profile(tb), "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 		}},
 		"goog:loggingPrefs": map[string]string{"browser": "ALL"},
 	}}}, &made)
 	b.session += "/" + made.SessionID
 	tb.Cleanup(func() { b.command(http.MethodDelete, "", nil, nil) })
 	return b
+}
+
+// profile returns a directory for the browser's profile, which is removed when the test ends.
+//
+// Chromium sends its first request only after it has created the databases of a new profile, and that takes hundreds of synchronous
+// writes. Other tests may be keeping the disk busy, so the profile is in memory.
+func profile(tb testing.TB) string {
+	tb.Helper()
+	dir, err := os.MkdirTemp("/dev/shm", "solovip-browser-") //nolint:usetesting // the test's own directory is on the disk
+	if err != nil {
+		tb.Fatalf("create the browser's profile: %v", err)
+	}
+	tb.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			tb.Errorf("remove the browser's profile: %v", err)
+		}
+	})
+	return dir
 }
 
 // driver starts chromedriver and returns its URL.
