@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -53,7 +54,38 @@ func build() (string, error) {
 		}
 		return install(path+".built", path)
 	})
-	return filepath.Join(dir, "solovip"), err
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, "solovip")
+	// A benchmark measures each daemon's share of the pages that it uses, and a test process that maps them too would lower that share.
+	if bench := flag.Lookup("test.bench"); bench != nil && bench.Value.String() != "" {
+		return path, nil
+	}
+	return path, keepInMemory(path)
+}
+
+// keepInMemory locks a program in the page cache until this process ends.
+//
+// Some hosts drop unused pages within a minute, and a daemon locks its own code only after its start. A daemon that has just started would
+// then read its code from a disk that other tests keep busy, and stand still for seconds. A scenario that wants this fault has the step
+// reclaim-memory, which runs a copy of the program.
+func keepInMemory(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	pages, err := syscall.Mmap(int(file.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_SHARED)
+	if err != nil {
+		return fmt.Errorf("map %s: %w", path, err)
+	}
+	_ = syscall.Mlock(pages) // an ordinary user may not lock this much, and the tests work without the lock on a quiet machine
+	return nil
 }
 
 // install writes a program as dpkg does, 32 KiB at a time. Linux keeps the linker's own file in pieces of megabytes, and
