@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(Main(m)) }
 
-// The test asks the kernel to drop the program from the page cache, and then counts the pages that are left there.
+// The test asks the kernel to drop the program from the page cache, and then checks that no page of it is missing there.
 func TestTheProgramStaysInMemory(t *testing.T) {
 	load.Take(t, load.Cluster)
 	needs.Root(t)

@@ -172,8 +172,8 @@ func withoutMiddle(text string) string {
 	if middle <= 0 {
 		return text
 	}
-	gap := fmt.Sprintf("\n    [%d bytes are left out; TESTFLAGS=-v prints them]\n", middle)
-	return text[:headOfFailure] + gap + text[headOfFailure+middle:]
+	omission := fmt.Sprintf("\n    [%d bytes are left out; TESTFLAGS=-v prints them]\n", middle)
+	return text[:headOfFailure] + omission + text[headOfFailure+middle:]
 }
 
 // leftOut lists the reasons. Under each it names a few tests, or else counts them by package.
