@@ -9,7 +9,7 @@ import (
 
 // version is that of the program and of its packages: the Makefile reads this line. It is written down so that every way to
 // build gives the same one. Between releases it is the next number with "~dev", which dpkg and rpm sort below that number.
-var version = "0.8.0"
+var version = "0.9.0~dev"
 
 func versionCommand() *cli.Command {
 	return &cli.Command{Name: "version", Action: printVersion}
