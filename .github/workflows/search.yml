@@ -1,4 +1,4 @@
-# Looks for new faults each night. What it finds becomes a named test.
+# Looks for new faults each night, and for known vulnerabilities in the dependencies. A fault that it finds becomes a named test.
 name: search
 
 on:
@@ -14,3 +14,8 @@ jobs:
     uses: ./.github/workflows/debian.yml
     with:
       command: make search SEARCHTIME=120m
+
+  vulnerabilities:
+    uses: ./.github/workflows/debian.yml
+    with:
+      command: make vuln
