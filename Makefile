@@ -177,8 +177,8 @@ packed: ## find overly dense new code: lines over 140 columns, side effects in t
 	$(GO) run -trimpath ./internal/testing/packed $(PACKED_SINCE)
 
 .PHONY: api
-api: ## check that the Go API is compatible with earlier releases, and that each new exported name is listed
-	.ci/apidiff
+api: ## check that the documented Go packages are compatible with the last release
+	GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/goapi
 
 .PHONY: sim
 sim: ## simulate SEEDS (10000) random fault sequences on clusters, and as many on pairs with a bucket

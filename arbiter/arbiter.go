@@ -155,8 +155,6 @@ type ClaimReport struct {
 	Checks string `json:"checks,omitempty"`
 	// VIPs says in the same form how the VIPs of try_vip answered when the node last held the claim. A name is GUARD@ADDRESS:PORT.
 	VIPs string `json:"vips,omitempty"`
-	// Confirmed says that each tracker that lowers Priority has failed at least twice in a row. Only release 0.5.0 sets and reads it.
-	Confirmed bool `json:"confirmed,omitempty"`
 	// NoPreempt says that the node does not ask a holder of lower priority for the claim.
 	NoPreempt bool `json:"nopreempt,omitempty"`
 	// LastResort says that Barred ends as soon as no other node has the claim or would take it.

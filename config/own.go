@@ -40,10 +40,6 @@ type Outline struct {
 	Instance string // instance: the name that tells the daemons of a host apart; empty: none
 	PIDDir   bool   // use_pid_dir
 	Cluster  string // the file with the cluster block; empty: there is none
-	// OnlyBalances is always false.
-	//
-	// Deprecated: the workers start at the same time, whatever the file has.
-	OnlyBalances bool
 }
 
 // ReadOutline returns the outline of a configuration. It is much faster than Load, and ignores errors.

@@ -20,13 +20,8 @@ type callBackRequest struct {
 	Port uint16 `json:"port"`
 }
 
-// CallBack is [Client.CallBack] for a host without VIPs.
-func CallBack(ctx context.Context, server netip.AddrPort, id Identity, local netip.AddrPort) (tcp, udp bool, err error) {
-	return Client{}.CallBack(ctx, server, id, local)
-}
-
 // CallBack has the service send to a free port of this host, and reports whether TCP and UDP arrive there. local has the host's
-// address in the cluster. An error means that nothing was tested, as with the service of release 0.4.0.
+// address in the cluster. An error means that nothing was tested.
 func (c Client) CallBack(ctx context.Context, server netip.AddrPort, id Identity, local netip.AddrPort) (tcp, udp bool, err error) {
 	trust, _, err := id.trust()
 	if err != nil {

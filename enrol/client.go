@@ -20,19 +20,6 @@ type Client struct {
 	VIPs []netip.Addr
 }
 
-// Join is [Client.Join] for a host without VIPs.
-func Join(ctx context.Context, t Token) (Host, error) { return Client{}.Join(ctx, t) }
-
-// Renew is [Client.Renew] for a host without VIPs.
-func Renew(ctx context.Context, server netip.AddrPort, id Identity) ([]byte, error) {
-	return Client{}.Renew(ctx, server, id)
-}
-
-// MeshKey is [Client.MeshKey] for a host without VIPs.
-func MeshKey(ctx context.Context, server netip.AddrPort, id Identity) ([]byte, error) {
-	return Client{}.MeshKey(ctx, server, id)
-}
-
 // Join asks the service for everything that this host needs. The service knows the host by its address. Only root can join:
 // the request has to come from a privileged port.
 func (c Client) Join(ctx context.Context, t Token) (Host, error) {

@@ -87,7 +87,7 @@ func TestJoinAndRenew(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, err := Join(t.Context(), token)
+	h, err := Client{}.Join(t.Context(), token)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestJoinAndRenew(t *testing.T) {
 	if due, err := Due(h.Cert, time.Now().Add(Lasts-renewBefore)); !due || err != nil {
 		t.Errorf("an old certificate is not due: %v, %v", due, err)
 	}
-	next, err := Renew(t.Context(), s.service.Addr, Identity{h.CA, h.Cert, h.Key})
+	next, err := Client{}.Renew(t.Context(), s.service.Addr, Identity{h.CA, h.Cert, h.Key})
 	if err != nil || string(next) == string(h.Cert) {
 		t.Fatalf("renewed: %v, another one: %t", err, string(next) != string(h.Cert))
 	}
@@ -108,15 +108,15 @@ func TestJoinAndRenew(t *testing.T) {
 		t.Errorf("the new certificate does not fit the key: %v", err)
 	}
 
-	if text, err := MeshKey(t.Context(), s.service.Addr, Identity{h.CA, next, h.Key}); err != nil || string(text) != "key" {
+	if text, err := (Client{}).MeshKey(t.Context(), s.service.Addr, Identity{h.CA, next, h.Key}); err != nil || string(text) != "key" {
 		t.Errorf("the mesh key: %q, %v", text, err)
 	}
 
 	s.members = nil
-	if text, err := MeshKey(t.Context(), s.service.Addr, Identity{h.CA, next, h.Key}); err == nil || len(text) > 0 {
+	if text, err := (Client{}).MeshKey(t.Context(), s.service.Addr, Identity{h.CA, next, h.Key}); err == nil || len(text) > 0 {
 		t.Errorf("a removed node gets the mesh key %q", text)
 	}
-	if _, err := Renew(t.Context(), s.service.Addr, Identity{h.CA, next, h.Key}); err == nil || !strings.Contains(err.Error(),
+	if _, err := (Client{}).Renew(t.Context(), s.service.Addr, Identity{h.CA, next, h.Key}); err == nil || !strings.Contains(err.Error(),
 		"no longer a member of the cluster") {
 		t.Errorf("a removed node gets a certificate: %v", err)
 	}
@@ -126,11 +126,11 @@ func TestJoinAndRenew(t *testing.T) {
 func TestSeveralClusters(t *testing.T) {
 	s := newStage(t)
 	s.before = []Cluster{{Members: []Member{{Name: "lb01", Addr: netip.MustParseAddr("192.0.2.1")}}, Conf: []byte("cluster other {\n}\n"), MeshKey: []byte("other")}}
-	h, err := Join(t.Context(), s.invite(t, time.Minute))
+	h, err := Client{}.Join(t.Context(), s.invite(t, time.Minute))
 	if err != nil || string(h.MeshKey) != "key" || !strings.HasPrefix(string(h.Conf), "cluster edge") {
 		t.Fatalf("got %q, %q, %v", h.MeshKey, h.Conf, err)
 	}
-	cert, err := Renew(t.Context(), s.service.Addr, Identity{h.CA, h.Cert, h.Key})
+	cert, err := Client{}.Renew(t.Context(), s.service.Addr, Identity{h.CA, h.Cert, h.Key})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,11 +138,11 @@ func TestSeveralClusters(t *testing.T) {
 		t.Errorf("renewed for %v, %v", c.IPAddresses, err)
 	}
 	s.before[0].Flaw = errors.New("another cluster has no key")
-	if _, err := Join(t.Context(), s.invite(t, time.Minute)); err != nil {
+	if _, err := (Client{}).Join(t.Context(), s.invite(t, time.Minute)); err != nil {
 		t.Errorf("a flaw of another cluster matters: %v", err)
 	}
 	s.members = nil
-	if _, err := Renew(t.Context(), s.service.Addr, Identity{h.CA, cert, h.Key}); err == nil || !strings.Contains(err.Error(),
+	if _, err := (Client{}).Renew(t.Context(), s.service.Addr, Identity{h.CA, cert, h.Key}); err == nil || !strings.Contains(err.Error(),
 		"no longer a member of the cluster") {
 		t.Errorf("a removed node gets the certificate of its namesake: %v", err)
 	}
@@ -183,7 +183,7 @@ func TestWhoIsRefused(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h, err := Join(t.Context(), c.join())
+			h, err := Client{}.Join(t.Context(), c.join())
 			if err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %q, want %q", err, c.want)
 			}
@@ -236,7 +236,7 @@ func TestWhyNobodyAnswers(t *testing.T) {
 			if want == "" {
 				want = "refused the request: 404" // it was asked
 			}
-			if _, err := Join(t.Context(), token); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := (Client{}).Join(t.Context(), token); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		})
@@ -246,14 +246,14 @@ func TestWhyNobodyAnswers(t *testing.T) {
 // TestRenewWithAForeignCertificate: a certificate of another cluster gives nothing.
 func TestRenewWithAForeignCertificate(t *testing.T) {
 	s, another := newStage(t), newStage(t)
-	h, err := Join(t.Context(), another.invite(t, time.Minute))
+	h, err := Client{}.Join(t.Context(), another.invite(t, time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cert, err := Renew(t.Context(), s.service.Addr, Identity{s.authority.Certificate(), h.Cert, h.Key}); err == nil || len(cert) > 0 {
+	if cert, err := (Client{}).Renew(t.Context(), s.service.Addr, Identity{s.authority.Certificate(), h.Cert, h.Key}); err == nil || len(cert) > 0 {
 		t.Errorf("renewed: %q, %v", cert, err)
 	}
-	if text, err := MeshKey(t.Context(), s.service.Addr, Identity{s.authority.Certificate(), h.Cert, h.Key}); err == nil || len(text) > 0 {
+	if text, err := (Client{}).MeshKey(t.Context(), s.service.Addr, Identity{s.authority.Certificate(), h.Cert, h.Key}); err == nil || len(text) > 0 {
 		t.Errorf("the mesh key: %q, %v", text, err)
 	}
 }
@@ -345,10 +345,10 @@ func TestFormerMembersGetNothing(t *testing.T) {
 		}
 		s.members = c.members
 		id := Identity{s.authority.Certificate(), cert, key}
-		if next, err := Renew(t.Context(), s.service.Addr, id); (len(next) > 0) != c.gets {
+		if next, err := (Client{}).Renew(t.Context(), s.service.Addr, id); (len(next) > 0) != c.gets {
 			t.Errorf("%s: a certificate of %d bytes, %v", c.name, len(next), err)
 		}
-		if text, err := MeshKey(t.Context(), s.service.Addr, id); (len(text) > 0) != c.gets {
+		if text, err := (Client{}).MeshKey(t.Context(), s.service.Addr, id); (len(text) > 0) != c.gets {
 			t.Errorf("%s: the mesh key %q, %v", c.name, text, err)
 		}
 	}
@@ -369,7 +369,7 @@ func TestOnlyRootJoins(t *testing.T) {
 	anybody := &tls.Config{InsecureSkipVerify: true} //nolint:gosec // as an attacker would
 	unprivileged := call{server: token.Server, what: "join", trust: anybody}
 	for range 2 {
-		if _, err := Join(t.Context(), token); err != nil {
+		if _, err := (Client{}).Join(t.Context(), token); err != nil {
 			t.Error(err)
 		}
 		if h, err := (Client{}).ask(t.Context(), unprivileged, q); err == nil || !strings.Contains(err.Error(), "only root may join") {

@@ -61,7 +61,7 @@ func TestTheServiceDoesNotAdviseAVIP(t *testing.T) {
 	s := newStage(t)
 	s.before = []Cluster{{VIPs: []netip.Addr{s.members[0].Addr}}}
 	s.members = nil
-	_, err := Join(t.Context(), s.invite(t, time.Minute))
+	_, err := Client{}.Join(t.Context(), s.invite(t, time.Minute))
 	if err == nil || !strings.Contains(err.Error(), "is a VIP") || strings.Contains(err.Error(), "member replace") {
 		t.Errorf("a request from a VIP: %v", err)
 	}

@@ -264,7 +264,7 @@ const (
 // concern notes the claims that the event is about.
 func (a *agenda) concern(now time.Time, n *Node, ev Event) reach {
 	switch ev := ev.(type) {
-	case Tick, Rehearse, Rehearsed, CheckDone, Passed:
+	case Tick, Rehearse, Rehearsed, CheckDone:
 	case PeerReport:
 		if ev.isOld(now) {
 			return these

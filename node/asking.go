@@ -120,7 +120,7 @@ func (c *claim) askHandover(now time.Time) {
 		why := wording.ReleasedInVain
 		c.damping.Fail(now, damping.Failure{Cause: damping.Permission, Why: why.String()})
 	case !due, c.slot.Waits():
-	case now.Sub(r.proven) < BrokenFor:
+	case now.Sub(r.proven) < damping.AfterTake:
 		c.sendHandover(now)
 	default:
 		r.at, r.proof = now, max(c.permission.Highest(), c.permission.Durable())
@@ -184,7 +184,7 @@ func (c *claim) offeredBy(now time.Time, p *peer, r arbiter.Request) {
 	// A token below the highest known one is no offer: another node has held the claim since.
 	if r.Token != 0 && r.Token >= c.permission.Known() && (r.For == "" || r.For == c.n.cfg.Name) {
 		c.offer = offer{at: now, from: p.name, token: r.Token, toThis: r.For != "", unsettled: r.Unsettled}
-		c.request.given = c.offer.toThis && now.Sub(c.request.at) < BrokenFor
+		c.request.given = c.offer.toThis && now.Sub(c.request.at) < damping.AfterTake
 		if c.offer.toThis {
 			c.damping.Chosen() // without the claim its failed holder may look able again, and this node would stay out for it
 		}

@@ -18,17 +18,11 @@ import (
 // The file also detects checks whose failure could never move the claim to another node, so that the operator can be warned.
 
 type (
-	// Passed reports a successful run of a tracked script. Nothing sends it, and the node ignores it: results arrive as Tracked events.
-	Passed struct {
-		Tracker Tracker
-		Began   time.Time
-	}
 	// StoreChecks tells the daemon to store which checks have passed on two nodes at once, and so should pass everywhere. No event
 	// follows.
 	StoreChecks struct{ Common []string }
 )
 
-func (Passed) event()       {}
 func (StoreChecks) action() {}
 
 // trackRules iterates over the tracking rules of all VRRP instances of the claim.

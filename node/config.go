@@ -155,14 +155,9 @@ type InstanceConfig struct {
 	Version   string // changes with the settings of its sockets. A reload then replaces the claim
 }
 
-// Limits that the daemon has to respect too.
-const (
-	// BrokenFor is how long this node leaves a claim to others after it has failed to take or hold it.
-	BrokenFor = damping.AfterTake
-	// ShortestLifetime is the shortest lifetime of an address. The loop extends lifetimes once a second, and may be
-	// late because it is busy.
-	ShortestLifetime = 2 * time.Second
-)
+// ShortestLifetime is the shortest lifetime of an address. The loop extends lifetimes once a second, and may be
+// late because it is busy.
+const ShortestLifetime = 2 * time.Second
 
 // FreeLifetime returns the lifetime of an address that is held without a deadline: one advertisement interval longer
 // than backups wait. If the daemon dies, the address expires after that.

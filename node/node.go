@@ -163,7 +163,7 @@ func (n *Node) apply(now time.Time, ev Event) {
 		}
 	case Speaks, Link, Tracked:
 		n.applyTracked(now, ev)
-	case Lacking, Findings, LossMeasured, FenceAgentsTested, Targets, Neighbours, Passed, CheckDone, Rehearse, Rehearsed:
+	case Lacking, Findings, LossMeasured, FenceAgentsTested, Targets, Neighbours, CheckDone, Rehearse, Rehearsed:
 		n.applyFound(now, ev)
 	case PeerReport, PeerOther, PeerRelease, PeerAlive, PeerAsked, PeerAnswered:
 		n.applyMesh(now, ev)

@@ -158,7 +158,7 @@ func TestRestingStandbyFollowsTheLease(t *testing.T) {
 	}
 	p.leasing, p.reports, p.priority = false, false, 0
 	w.run(w.now.Add(10 * time.Millisecond)) // a renewal may be on its way
-	free := c.permission.Waits(w.now)
+	free := c.permission.Record(w.now).Free
 	if w.run(free.Add(-time.Millisecond)); !c.is(Idle) {
 		t.Errorf("the claim is %v before the lease has expired", c.phase.is())
 	}

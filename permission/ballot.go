@@ -166,8 +166,3 @@ func (b *Ballot) Missing() string {
 
 // Refuse returns who has refused in this round.
 func (b *Ballot) Refuse() []string { return slices.Collect(maps.Keys(b.no)) }
-
-// Promised returns the sorted names of those who have promised in this round.
-func (b *Ballot) Promised() []string {
-	return slices.Sorted(maps.Keys(b.yes))
-}

@@ -274,14 +274,8 @@ func (b *Bucket) Trouble() error {
 	return nil
 }
 
-// Troubled reports whether the operator has been told of a Trouble that lasts.
-func (b *Bucket) Troubled() bool { return b.troubled }
-
 // Slow reports whether the store has repeatedly answered so late that a holder which renews through it could lose its claims.
 func (b *Bucket) Slow() bool { return max(b.slow.reads, b.slow.writes) >= 2 }
-
-// Answered returns when the store last answered, or the zero time if it never has.
-func (b *Bucket) Answered() time.Time { return b.answered }
 
 // Tried records the result of the start-up test of the store's conditional writes. A non-nil err means that the store has not passed.
 // unsafe means that it has accepted a write whose condition was false, so that it must never vote.

@@ -122,7 +122,7 @@ func TestWhenARecordIsWhole(t *testing.T) {
 
 func TestWhatCountsAsAnAnswerOfTheStore(t *testing.T) {
 	stray := func(r *rig) { r.Bucket.Done(r.now, bucket.Result{ID: 1}) }
-	question := func(r *rig) bool { return r.Bucket != nil && !r.Bucket.Answered().IsZero() }
+	question := func(r *rig) bool { return r.Bucket != nil && snapshot(r).Bucket.AnsweredMS >= 0 }
 	check(t, question, stories[bool]{
 		{"a read", bucketPair, do(starts, pass(tick)), true},
 		{"an error", bucketPair, do(starts, readsFail, pass(tick)), false},

@@ -38,7 +38,7 @@ func TestNewDiskOfAKnownNode(t *testing.T) {
 			s.nodes["n1"] = witness.Versioned[witness.NodeRecord]{Version: 5, Record: witness.NodeRecord{Node: "n1", Incarnation: 3}}
 		}
 		s.play(k, tableNow, 5*time.Second)
-		if why := k.Bars(tableNow.Add(5*time.Second), false); strings.Contains(why,
+		if why := k.Bar(tableNow.Add(5*time.Second), false).Text; strings.Contains(why,
 			"waiting until n2 is reachable. That node may still hold the VIP") != known {
 			t.Errorf("the witness knows it: %t; it is barred by %q", known, why)
 		}
@@ -68,7 +68,7 @@ func TestOldDiskOfAKnownNode(t *testing.T) {
 				Version: 5, Record: witness.NodeRecord{Node: "n1", Incarnation: 3, Beat: 4000 + stopvote.CheckpointEvery - 1},
 			}
 			s.play(k, tableNow, 5*time.Second)
-			if why := k.Bars(tableNow.Add(5*time.Second), false); strings.Contains(why,
+			if why := k.Bar(tableNow.Add(5*time.Second), false).Text; strings.Contains(why,
 				"waiting until n2 is reachable. That node may still hold the VIP") != c.old {
 				t.Errorf("it is barred by %q", why)
 			}
@@ -82,12 +82,12 @@ func TestRemovedPeerMayCountOnAPromise(t *testing.T) {
 	k.Start(tableNow)
 	next := cluster(arbiter.ModeLease, "n1", "n3")
 	next.Epoch = 4
-	k.roll.Learn(next)
+	k.agreement.Learn(next)
 	k.MembersStored(tableNow, Enrolled(k.roll.agreement.Draft()), nil)
 	for _, name := range k.nodes {
 		k.clearDebt(name)
 	}
-	if why := k.Bars(tableNow, false); !strings.Contains(why, "waiting until n2 is reachable. That node may still hold the VIP") {
+	if why := k.Bar(tableNow, false).Text; !strings.Contains(why, "waiting until n2 is reachable. That node may still hold the VIP") {
 		t.Errorf("n2 was removed, and this node is barred by %q", why)
 	}
 	k.Trust(tableNow)
@@ -135,7 +135,7 @@ func TestReturnWaitsByTheSlowestTiming(t *testing.T) {
 	k.Heard(tableNow, arbiter.Report{Node: "n2", Wait: 30 * time.Second}, arbiter.Path{})
 	k.Answered(tableNow, arbiter.Answer{From: "n2", Claim: "web"})
 	k.Settle(tableNow)
-	if why := k.Bars(tableNow.Add(59*time.Second), false); !strings.Contains(why, "has restarted, and has to wait") {
+	if why := k.Bar(tableNow.Add(59*time.Second), false).Text; !strings.Contains(why, "has restarted, and has to wait") {
 		t.Errorf("n2 may hold for a minute, and this node is barred by %q", why)
 	}
 }
@@ -203,8 +203,8 @@ func TestAbsentNodesPromiseIsNotLeftToASuccessor(t *testing.T) {
 	k.Start(tableNow)
 	k.Heard(tableNow, arbiter.Report{Node: "n2", Leaving: true, Left: true}, arbiter.Path{})
 	c.Renew(tableNow, 1, 100)
-	if until, by := c.Until(tableNow); by != arbiter.ByPromises || !until.After(tableNow) {
-		t.Fatalf("it holds until %v by %v", until, by)
+	if g := c.Grant(tableNow); g.By != arbiter.ByPromises || !g.Until.After(tableNow) {
+		t.Fatalf("it holds until %v by %v", g.Until, g.By)
 	}
 	if _, _, err := c.Kept(tableNow, 1); err == nil || !strings.Contains(err.Error(), "n2") {
 		t.Errorf("the claim is left for a successor: %v", err)

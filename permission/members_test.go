@@ -130,7 +130,7 @@ func TestFileThatTheOthersCameToIsNoTrouble(t *testing.T) {
 	}
 	anew := after
 	anew.Epoch = 1004
-	r.Learn(anew)
+	r.agreement.Learn(anew)
 	r.Store(tableNow)
 	r.Stored(tableNow, stored, nil)
 	if why := r.Trouble() + r.Bars(); why != "" {
@@ -506,7 +506,7 @@ func TestTwoResetsApart(t *testing.T) {
 	if asked[lower] != higher {
 		t.Errorf("%s does not ask %s for its list: %v", lower, higher, asked)
 	}
-	rolls[lower].Learn(m)
+	rolls[lower].agreement.Learn(m)
 	rolls[lower].Stored(tableNow, Enrolled(rolls[lower].agreement.Draft()), nil)
 	if why := rolls[lower].Bars(); !strings.Contains(why, "not a member") {
 		t.Errorf("%s may go on: %q", lower, why)

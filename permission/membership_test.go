@@ -294,11 +294,3 @@ func TestHowAFileGetsItsModeBack(t *testing.T) {
 		}
 	}
 }
-
-func TestANodeThatIsNotListedWasNotReplaced(t *testing.T) {
-	r := leasePair.prepare(t)
-	file := listOf(arbiter.ModeLease, "n1 n2")
-	kept := permission.Enrolled{Members: listOf(arbiter.ModeLease, "n2"), File: file}
-	roll := permission.NewRoll("n1", file, kept, r.NewRequest, func(permission.Action) {})
-	want(r, "replaced", roll.Replaced(), false)
-}

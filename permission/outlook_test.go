@@ -178,16 +178,3 @@ func TestAFurtherSourceIsAsked(t *testing.T) {
 	further := quorumPair.withSettings(func(set *permission.Settings) { set.Source = arbitrator{} })
 	check(t, permitted, stories[bool]{{"with it", further, up, true}, {"without it", quorumPair, up, false}})
 }
-
-func TestDeprecatedQuestionsAreStillAnswered(t *testing.T) {
-	check(t, func(r *rig) bool { return r.BucketVotes() }, stories[bool]{
-		{"no bucket", quorumPair, up, false},
-		{"a bucket without a vote", bucketPair, up, false},
-		{"a bucket with one", bucketPair, paired, true},
-	})
-	missing := func(r *rig) string {
-		_, who := r.web.Asked()
-		return who
-	}
-	checkText(t, missing, stories[string]{{"no votes", vetoPair, up, ""}, {"a missing vote", quorumPair, do(up, wins), "w1"}})
-}

@@ -17,7 +17,7 @@ func TestRestartWaitsForASlowerNode(t *testing.T) {
 	k := leaseKeeper(t, Restored{Incarnation: 2, Before: 1, Enrolled: Enrolled{Members: members, File: members, Settled: true, Outlast: time.Minute}}, "n1", "n2")
 	k.Start(tableNow)
 	for after, waits := range map[time.Duration]bool{time.Minute - time.Millisecond: true, time.Minute: false} {
-		if why := k.Bars(tableNow.Add(after), false); strings.Contains(why, "has restarted, and has to wait") != waits {
+		if why := k.Bar(tableNow.Add(after), false).Text; strings.Contains(why, "has restarted, and has to wait") != waits {
 			t.Errorf("%v after the start: %q", after, why)
 		}
 	}

@@ -53,12 +53,6 @@ func (r *Roll) Heard(now time.Time, name string, epoch uint64, digest string, fo
 	}
 }
 
-// Departed reports whether a removed node may still have something of a claim: its permission may last, and
-// letting go takes up to limit after that. Removed nodes are not asked, so only time tells.
-func (r *Roll) Departed(now time.Time, limit time.Duration) bool {
-	return r.agreement.RemovedMayHold(now, limit)
-}
-
 // Binds notes how long a promise or a lease may last.
 func (r *Roll) Binds(wait time.Duration) { r.agreement.ExtendWait(wait) }
 
@@ -67,12 +61,6 @@ func (r *Roll) Members() (m arbiter.Members, digest string) { return r.agreement
 
 // Same reports whether the epoch and digest are those of this member's own list.
 func (r *Roll) Same(epoch uint64, digest string) bool { return r.agreement.Uses(epoch, digest) }
-
-// Replaced reports whether the list has another machine under this member's name.
-func (r *Roll) Replaced() bool { return r.agreement.Replaced() }
-
-// Settled reports whether enough time has passed that nobody can act by the previous list any more.
-func (r *Roll) Settled(now time.Time) bool { return r.agreement.PreviousExpired(now) }
 
 // Settle stores that the list is settled.
 func (r *Roll) Settle(now time.Time) { r.agreement.MarkInForce(now) }
@@ -103,9 +91,6 @@ func (r *Roll) Want(until time.Time, steps ...arbiter.Change) { r.agreement.Want
 
 // Reset makes the list in the file the list of members, on an operator's word that all other members are off.
 func (r *Roll) Reset() arbiter.Members { return r.agreement.Reset() }
-
-// Learn adopts a list that was agreed on, if it is newer than the known one.
-func (r *Roll) Learn(m arbiter.Members) { r.agreement.Learn(m) }
 
 // Store writes changes to disk. Stored has to be called with the result.
 func (r *Roll) Store(now time.Time) {

@@ -91,7 +91,7 @@ func TestWishTakenBackTooLate(t *testing.T) {
 	old.Epoch = 3
 	r := NewRoll("n1", old, Enrolled{Members: old, File: old, Settled: true}, func() uint64 { return 1 }, func(Action) {})
 	learn := func(m arbiter.Members) {
-		r.Learn(m)
+		r.agreement.Learn(m)
 		r.Stored(tableNow, Enrolled(r.agreement.Draft()), nil)
 	}
 	r.Edited(edited)

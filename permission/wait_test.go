@@ -36,7 +36,7 @@ func TestWaitCoversASlowerTiming(t *testing.T) {
 	}
 
 	k, c := keeper(slow)
-	until, _ := c.Until(now)
+	until := c.Grant(now).Until
 	if !until.After(now) {
 		t.Fatal("no permission")
 	}
@@ -67,7 +67,7 @@ func TestReloadKeepsAnOldPromise(t *testing.T) {
 	k.Start(now)
 	k.Retime(now.Add(time.Millisecond), witness.Fast())
 	for after, bound := range map[time.Duration]bool{slow.Wait - time.Millisecond: true, slow.Wait: false} {
-		if why := k.Bars(now.Add(after), false); strings.Contains(why, "has restarted, and has to wait") != bound {
+		if why := k.Bar(now.Add(after), false).Text; strings.Contains(why, "has restarted, and has to wait") != bound {
 			t.Errorf("%v after the start: %q", after, why)
 		}
 	}

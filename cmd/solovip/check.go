@@ -14,7 +14,6 @@ import (
 	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/internal/daemon/hostcheck"
 	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
-	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/node/settings"
 	"github.com/solovip/solovip/witness"
@@ -159,7 +158,7 @@ func loadConfig(c *cli.Context, file string) (*config.Config, error) {
 // host or, if node is set, on the node of that name.
 func checkStart(site *config.Site, report *config.Report, node string) {
 	cfg := site.Config
-	for _, f := range daemon.Check(site, node) {
+	for _, f := range preflight.Check(site, node) {
 		report.Add(f)
 	}
 	if err := lvsdaemon.Check(cfg); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
@@ -36,7 +37,7 @@ func daemonCommand(name string, runDaemon func(*cli.Context, launch.Options) err
 				return err
 			}
 			err = runDaemon(c, opt)
-			if errors.Is(err, daemon.ErrConfig) {
+			if errors.Is(err, member.ErrConfig) {
 				return cli.Exit(err, exitUsage) // a restart would not help
 			}
 			return err

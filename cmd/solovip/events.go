@@ -16,9 +16,9 @@ import (
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/internal/core/timeline"
 	"github.com/solovip/solovip/internal/daemon/eventlog"
+	"github.com/solovip/solovip/internal/daemon/records"
 	"github.com/solovip/solovip/internal/filewatch"
 	"github.com/solovip/solovip/internal/wait"
-	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/status/history"
@@ -74,7 +74,7 @@ func showEvents(c *cli.Context) error {
 	defer stop()
 	changed := make(chan struct{}, 1)
 	var files filewatch.Watcher
-	for _, path := range []string{history.Path(l.stateDir), eventlog.Path(l.stateDir), ledger.Path(daemon.LedgerDir(l.stateDir))} {
+	for _, path := range []string{history.Path(l.stateDir), eventlog.Path(l.stateDir), ledger.Path(records.LedgerDir(l.stateDir))} {
 		go files.Watch(ctx, path, func() {
 			wait.Wake(changed)
 		})

@@ -18,8 +18,8 @@ import (
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/fencing/selftest"
 	"github.com/solovip/solovip/internal/command/argument"
+	"github.com/solovip/solovip/internal/daemon/records"
 	"github.com/solovip/solovip/internal/shellword"
-	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
@@ -95,7 +95,7 @@ func fenceHistoryCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			history, err := ledger.Read(daemon.LedgerDir(c.String("state-dir")))
+			history, err := ledger.Read(records.LedgerDir(c.String("state-dir")))
 			if err != nil {
 				return adviseRoot(err)
 			}

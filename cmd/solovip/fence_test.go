@@ -13,7 +13,7 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/node/daemon"
+	"github.com/solovip/solovip/internal/daemon/records"
 	"github.com/solovip/solovip/status"
 )
 
@@ -97,7 +97,7 @@ func TestFenceNowAndClear(t *testing.T) {
 // History reads the ledger without a running node, and skips damaged lines.
 func TestFenceHistory(t *testing.T) {
 	dir := t.TempDir()
-	l := ledger.New(ledger.Config{Dir: daemon.LedgerDir(dir)}, nil)
+	l := ledger.New(ledger.Config{Dir: records.LedgerDir(dir)}, nil)
 	old := fencing.Record{ID: "1-1", Time: time.Now().Add(-100 * time.Hour), Claim: "VI_1", Cause: fencing.Guard, Why: "pid 17 hangs", Result: fencing.Failed}
 	recent := fencing.Record{ID: "1-2", Time: time.Now().Add(-time.Hour), Claim: "VI_2", Cause: fencing.Permission, Why: "it has ended", Result: fencing.Done, DoneMS: 52}
 	recent.Actions = []fencing.Step{{What: "gate shut"}, {What: "addresses off", AtMS: 1}}
@@ -109,7 +109,7 @@ func TestFenceHistory(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(daemon.LedgerDir(dir), "fencings.jsonl")
+	file := filepath.Join(records.LedgerDir(dir), "fencings.jsonl")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/daemon/stoptime"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node/daemon"
@@ -59,7 +60,7 @@ func cleanUp(c *cli.Context, opt launch.Options) error {
 		defer systemd.Close()
 		systemd.Notify(stoptime.Extend(2 * cleanUpLimit))
 	}
-	if _, err := launch.EnterNetwork(opt); err != nil {
+	if err := launch.EnterNetwork(opt); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(c.Context, cleanUpLimit)
@@ -85,7 +86,7 @@ func runVRRPWorker(c *cli.Context, opt daemon.Options) error {
 		case errors.Is(err, daemon.ErrLeft):
 			link.Again()
 			return nil
-		case err == nil, errors.Is(err, daemon.ErrConfig):
+		case err == nil, errors.Is(err, member.ErrConfig):
 			link.Final()
 		}
 		return err

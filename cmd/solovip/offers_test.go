@@ -19,10 +19,10 @@ import (
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/daemon/records"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/internal/testing/release"
 	"github.com/solovip/solovip/lvs"
-	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/status"
 )
 
@@ -203,7 +203,7 @@ func TestOffersJSON(t *testing.T) {
 	serveAs(t, control.LVSDir(broken), control.Server{})
 	serveAs(t, control.WitnessDir(witness), control.Server{Witness: filled[control.WitnessSnapshot]})
 	noteEvents(t, events, filled[status.Event]())
-	l := ledger.New(ledger.Config{Dir: daemon.LedgerDir(fencings)}, &ledger.History{})
+	l := ledger.New(ledger.Config{Dir: records.LedgerDir(fencings)}, &ledger.History{})
 	if err := errors.Join(l.Append(filled[fencing.Record]()), l.Close()); err != nil {
 		t.Fatal(err)
 	}

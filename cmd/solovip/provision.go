@@ -125,7 +125,7 @@ func initCluster(c *cli.Context, h provision.Host) error {
 // newNodes reads the NAME=ADDRESS arguments of init.
 func newNodes(args []string) (nodes []config.Member, err error) {
 	for _, text := range args {
-		m, err := member(text)
+		m, err := parseMember(text)
 		if err != nil {
 			return nil, err
 		}
@@ -186,7 +186,7 @@ func inviteCommand() *cli.Command {
 			if !c.Args().Present() {
 				return h.Invite(c.Context, "")
 			}
-			m, err := member(c.Args().First())
+			m, err := parseMember(c.Args().First())
 			if err != nil {
 				return cli.Exit(err, exitUsage)
 			}

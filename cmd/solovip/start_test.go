@@ -19,6 +19,8 @@ import (
 
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/daemon/loader"
+	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/testing/needs"
 	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
 	"github.com/solovip/solovip/node/daemon"
@@ -157,9 +159,9 @@ func disagree(file string) (started bool, how string) {
 	var log await.Log
 	err = starts(file, dir, &log)
 	switch {
-	case code == exitUsage && err == nil && !strings.Contains(log.String(), daemon.Partly):
+	case code == exitUsage && err == nil && !strings.Contains(log.String(), loader.Partly):
 		return true, "it starts, though config check finds errors:\n" + found.String()
-	case code == exitUsage && err != nil && !errors.Is(err, daemon.ErrConfig):
+	case code == exitUsage && err != nil && !errors.Is(err, member.ErrConfig):
 		return false, fmt.Sprintf("config check finds errors, and the node ends for another reason, so not with code 2: %v\n%s", err, found.String())
 	case code == 0 && err != nil:
 		return false, fmt.Sprintf("config check finds no error, and yet: %v\n%s", err, log.String())

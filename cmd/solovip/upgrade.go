@@ -55,7 +55,7 @@ func upgradeConfig(c *cli.Context) error {
 		return cli.Exit("--quorum needs a third voter: specify one with --witness NAME=ADDRESS", exitUsage)
 	}
 	if w := c.String("witness"); w != "" {
-		m, err := member(w)
+		m, err := parseMember(w)
 		if err != nil {
 			return cli.Exit(err, exitUsage)
 		}
@@ -73,8 +73,8 @@ func upgradeConfig(c *cli.Context) error {
 	return err
 }
 
-// member parses NAME=ADDRESS.
-func member(text string) (config.Member, error) {
+// parseMember parses NAME=ADDRESS.
+func parseMember(text string) (config.Member, error) {
 	name, addr, err := argument.Member(text)
 	return config.Member{Name: name, Addr: addr}, err
 }
@@ -83,7 +83,7 @@ func member(text string) (config.Member, error) {
 func nodesOf(ctx context.Context, cfg *config.Config, named []string) ([]config.Member, error) {
 	var nodes []config.Member
 	for _, text := range named {
-		m, err := member(text)
+		m, err := parseMember(text)
 		if err != nil {
 			return nil, err
 		}

@@ -9,10 +9,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/internal/command/provision"
+	"github.com/solovip/solovip/internal/command/witnessd"
+	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/own"
 	"github.com/solovip/solovip/internal/wait"
-	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/witness/etcd"
 )
 
 func witnessCommand() *cli.Command {
@@ -24,13 +26,16 @@ func witnessCommand() *cli.Command {
 // runWitness runs the witness until it is stopped or fails. As a service it rests after errors in the configuration, as a node does.
 func runWitness(c *cli.Context, given launch.Options) error {
 	own.SpareMemory()
-	opt := daemonOptions(given)
+	opt := member.Options{
+		File: given.File, ConfigID: given.ConfigID, RunDir: given.RunDir, StateDir: given.StateDir,
+		Version: version, Logger: given.Logger, Keepalived: given.Keepalived,
+	}
 	for {
 		ctx, reload, stop := catchSignals(c.Context, opt.Logger, c.App.ErrWriter)
 		opt.Reload = reload
-		err := daemon.RunWitness(ctx, opt)
+		err := witnessd.Run(ctx, opt)
 		stop()
-		if !errors.Is(err, daemon.ErrConfig) || !launch.ServiceRests(opt.StateDir, opt.File) {
+		if !errors.Is(err, member.ErrConfig) || !launch.ServiceRests(opt.StateDir, opt.File) {
 			return err
 		}
 	}
@@ -71,8 +76,9 @@ func setUpWitness(c *cli.Context) error {
 	user, password, _ := strings.Cut(c.String("user"), ":")
 	ctx, cancel := wait.Limit{Name: "the time limit for the setup", Time: setupLimit}.Within(c.Context)
 	defer cancel()
-	return wait.Named(ctx, daemon.SetupWitness(ctx, cfg, daemon.SetupOptions{
-		User: user, Password: password, CertFile: c.String("cert"), KeyFile: c.String("key"),
+	return wait.Named(ctx, witnessd.Setup(ctx, cfg, etcd.Setup{
+		Config: etcd.Config{CertFile: c.String("cert"), KeyFile: c.String("key")},
+		User:   user, Password: password,
 		Enable: c.Bool("enable-auth"), DryRun: c.Bool("dry-run"),
 		Say: func(text string) { _, _ = fmt.Fprintln(c.App.Writer, text) }, // there is nowhere else to report an error
 	}))

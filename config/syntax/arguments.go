@@ -44,11 +44,8 @@ func (t *Tree) Arguments(command func(*Node) bool) []Pos {
 	return all
 }
 
-// HideArguments replaces the arguments of commands by stars in the source lines of all findings, and where a finding about
-// an argument quotes it. Quotes stay, because many findings are about them.
-func (r *Report) HideArguments(arguments []Pos) { r.HideArgumentsExcept(arguments, nil) }
-
-// HideArgumentsExcept is HideArguments, but leaves some words as they are, because they are known not to be passwords.
+// HideArgumentsExcept replaces the arguments of commands by stars in the source lines of all findings, and where a finding about
+// an argument quotes it. Quotes stay, because many findings are about them. So do the words in shown, which are known not to be passwords.
 func (r *Report) HideArgumentsExcept(arguments []Pos, shown []Word) {
 	public := make(map[Pos][]string) // by line; the column of the key is 0
 	for _, w := range shown {

@@ -40,8 +40,5 @@ func TestOnly(t *testing.T) {
 		if found != brings || parsed != brings {
 			t.Errorf("%q: found %t, parsed %t, want %t", text, found, parsed, brings)
 		}
-		if !tree.MayHave("last", "") {
-			t.Errorf("%q: another keyword is denied", text)
-		}
 	}
 }

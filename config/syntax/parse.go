@@ -95,22 +95,6 @@ type Tree struct {
 	Missing string
 	// Unfinished says which } is missing at the end of the file, as in a file that is still being written; empty: none.
 	Unfinished string
-
-	mayBring func(keyword string) bool // searches a file that was not parsed, see Options.Only; nil: it was
-}
-
-// MayHave reports whether the keyword may begin a statement at the top of the file, or in an outermost block with the keyword within.
-// In a file that was not parsed because of [Options.Only], any mention of the keyword in a statement counts.
-//
-// Deprecated: parse the file without [Options.Only], and search [Tree.Nodes].
-func (t *Tree) MayHave(keyword, within string) bool {
-	if t.mayBring != nil {
-		return t.mayBring(keyword)
-	}
-	is := func(n *Node) bool { return n.Keyword() == keyword }
-	return slices.ContainsFunc(t.Nodes, func(n *Node) bool {
-		return is(n) || n.Keyword() == within && slices.ContainsFunc(n.Children, is)
-	})
 }
 
 // Node is one statement: its words and, if it has one, its block.
@@ -199,12 +183,8 @@ func parseOnce(name string, opt Options, files map[string][]string, first *parse
 		})
 		return p
 	}
-	if opt.Only != "" {
-		search := func(keyword string) bool { return mayBring(*p.stack[0], keyword, opt, files) }
-		if !search(opt.Only) {
-			p.tree.mayBring = search
-			return p
-		}
+	if opt.Only != "" && !mayBring(*p.stack[0], opt.Only, opt, files) {
+		return p
 	}
 	p.readAll()
 	if p.refusal != nil {

@@ -3,7 +3,6 @@ package gate
 import (
 	"cmp"
 	"fmt"
-	"log/slog"
 	"os"
 	"slices"
 
@@ -19,12 +18,6 @@ import (
 // daemon on a hypervisor freezes, its gate shuts, and another node takes the VIP. The gate would then drop the guests' packets to and from
 // the new holder. Two extra rules let such frames pass. Packets that this host itself sends or routes with a VIP as their source are still
 // dropped, so this host does not answer for the VIP.
-
-// OpenSparingBridges is like [Open], but the gate does not block frames that this host only bridges. It is the same as Open if br_netfilter
-// is not loaded, or if the kernel cannot distinguish bridged frames from routed packets.
-func OpenSparingBridges(table string, log *slog.Logger) (*Gate, error) {
-	return Resume(table, log, nil)
-}
 
 // layoutSparingBridges returns a layout with the rules for bridged frames, or nil if this host does not need them or cannot use them. The
 // directory /proc/sys/net/bridge exists only while br_netfilter is loaded.

@@ -24,7 +24,8 @@ exit # otherwise the shell would become its last command, and $$ would be the gu
 // A shut gate does not cut the host's guests off from the next holder. Without the rules for bridges it does.
 func TestGuestsReachTheNextHolder(t *testing.T) {
 	needs.Programs(t, "busybox", "nsenter", "unshare")
-	for seconds, open := range map[string]func(string, *slog.Logger) (*Gate, error){"20": OpenSparingBridges, "1": Open} {
+	sparing := func(table string, log *slog.Logger) (*Gate, error) { return Resume(table, log, nil) }
+	for seconds, open := range map[string]func(string, *slog.Logger) (*Gate, error){"20": sparing, "1": Open} {
 		t.Run(seconds, func(t *testing.T) {
 			l := newLink(t)
 			if _, err := os.Stat("/proc/sys/net/bridge"); err != nil {

@@ -25,9 +25,6 @@ var (
 	// ErrGone means that the gate's tables in the kernel were changed or removed. Until Restore has put them
 	// back, guarded VIPs may be open without a limit.
 	ErrGone = errors.New("solovip's nftables tables were changed or removed")
-
-	// ErrLate means that a deadline has passed or could not be set in time. The VIPs concerned are shut.
-	ErrLate = grant.ErrLate
 )
 
 // maxHold is the longest time for which a VIP may be armed. Permissions last seconds, so a longer time means
@@ -179,7 +176,7 @@ func (g *Gate) Unguard(addrs []netip.Addr) error {
 // previous deadline, whether it was earlier or later. The kernel shuts them slightly before the deadline: by
 // the slack and up to two of its ticks, together 18 ms at 250 Hz.
 //
-// After ErrLate the VIPs are shut. After any other error they keep their previous deadline. If tables or
+// After grant.ErrLate the VIPs are shut. After any other error they keep their previous deadline. If tables or
 // elements were missing in the kernel, Arm restores all of them.
 func (g *Gate) Arm(until time.Time, addrs []netip.Addr) error {
 	addrs, err := plain(addrs)
@@ -245,7 +242,7 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 			return nil
 		}
 	}
-	return errors.Join(fmt.Errorf("cannot unblock %s in nftables: %w", list(addrs), ErrLate), g.shut(addrs))
+	return errors.Join(fmt.Errorf("cannot unblock %s in nftables: %w", list(addrs), grant.ErrLate), g.shut(addrs))
 }
 
 // firstDeadline returns when the first of the VIPs is shut; if none is armed, an instant that does not come.
@@ -442,7 +439,7 @@ func (g *Gate) drop() {
 }
 
 // rebuild replaces the tables by ones built from the fields of g. Armed VIPs get the rest of their time, less
-// the slack. If every attempt takes longer than its slack, all VIPs are shut and the error is ErrLate.
+// the slack. If every attempt takes longer than its slack, all VIPs are shut and the error is grant.ErrLate.
 func (g *Gate) rebuild() error {
 	for _, slack := range slacks {
 		start := boottime.Now()
@@ -456,7 +453,7 @@ func (g *Gate) rebuild() error {
 	}
 	clear(g.armed)
 	_, err := g.replace(time.Time{})
-	return errors.Join(ErrLate, err)
+	return errors.Join(grant.ErrLate, err)
 }
 
 // replace makes one attempt for rebuild. Timeouts are counted from the given time. It

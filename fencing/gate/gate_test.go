@@ -14,6 +14,7 @@ import (
 
 	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/core/grant"
 )
 
 func open(tb testing.TB) *Gate {
@@ -433,7 +434,7 @@ func TestArmRefuses(t *testing.T) {
 	}
 	for _, row := range rows {
 		t.Run(row.name, func(t *testing.T) {
-			if err := g.Arm(row.until, []netip.Addr{row.addr}); err == nil || errors.Is(err, ErrLate) != row.late {
+			if err := g.Arm(row.until, []netip.Addr{row.addr}); err == nil || errors.Is(err, grant.ErrLate) != row.late {
 				t.Errorf("Arm: %v", err)
 			}
 		})

@@ -11,6 +11,7 @@ import (
 	"github.com/google/nftables"
 
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/core/grant"
 )
 
 const (
@@ -36,7 +37,7 @@ func (g *Gate) Late(ctx context.Context) (time.Duration, error) {
 	var all []time.Duration
 	for range lateAttempts {
 		late, err := g.lateOnce(ctx, s)
-		if errors.Is(err, ErrBusy) || errors.Is(err, ErrLate) {
+		if errors.Is(err, ErrBusy) || errors.Is(err, grant.ErrLate) {
 			continue
 		}
 		if err != nil {

@@ -14,9 +14,6 @@ import (
 // offering the tables to the kernel step by step, in trial transactions that change nothing (see package nftcheck). The first step that
 // fails names what is missing.
 
-// ErrRefused means that this kernel has nf_tables, but refuses a part of the tables. The error names that part.
-var ErrRefused = nftcheck.ErrRefused
-
 // needsInet describes the first requirement of both the gate and [Routed], for the error message.
 const needsInet = "nftables tables of the family inet (CONFIG_NF_TABLES_INET)"
 

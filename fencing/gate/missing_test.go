@@ -74,7 +74,7 @@ func TestMissing(t *testing.T) {
 	} {
 		l := newLayout(nftcheck.Table)
 		spoil(l)
-		if err := nftcheck.Run(l.steps()...); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), want) {
+		if err := nftcheck.Run(l.steps()...); !errors.Is(err, nftcheck.ErrRefused) || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)
 		}
 	}

@@ -27,8 +27,10 @@ import (
 // short that it could expire before it is used, and then all VIPs would be shut.
 const minResume = 100 * time.Millisecond
 
-// Resume is OpenSparingBridges for a live upgrade. It guards the VIPs in deadlines without shutting them, so none of their packets is
-// dropped. They stay open for only a part of their time, and the caller has to Arm them next. All other guarded VIPs are shut.
+// Resume is like [Open], but the gate does not block frames that this host only bridges, if the kernel can tell them from routed packets.
+//
+// In a live upgrade, Resume guards the VIPs in deadlines without shutting them, so none of their packets is dropped.
+// They stay open for only a part of their time, and the caller has to Arm them next. All other guarded VIPs are shut.
 //
 // A VIP in deadlines is shut too if its deadline is very near, if the tables do not exist, or if this process is held up for too long.
 func Resume(table string, log *slog.Logger, deadlines map[netip.Addr]time.Time) (*Gate, error) {

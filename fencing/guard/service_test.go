@@ -547,19 +547,14 @@ func TestASetStartsInOrderAndStopsInReverse(t *testing.T) {
 	s := NewSet(guards...)
 	defer s.Close()
 	check(t, s.Start(t.Context(), nil))
-	if st, err := s.Running(t.Context()); st != Running || err != nil {
-		t.Errorf("state is %v, %v", st, err)
-	}
 	wantError(t, s.Stop(t.Context()), "stop guard b: solovip cannot verify that the service has stopped")
 	if b, _ := os.ReadFile(story); string(b) != "+a\n+b\n+c\n-c\n-b\n-a\n" {
 		t.Errorf("the story is %q", b)
 	}
-	if st, _ := s.Running(t.Context()); st != Running {
-		t.Errorf("with one that does not stop the set is %v", st)
-	}
+	wantState(t, guards[1], Running)
 	check(t, os.Remove(filepath.Join(dir, "b")))
-	if st, _ := s.Running(t.Context()); st != Stopped {
-		t.Errorf("the set is %v", st)
+	for _, g := range guards {
+		wantState(t, g, Stopped)
 	}
 	check(t, s.Kill(t.Context()))
 }

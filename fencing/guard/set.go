@@ -178,24 +178,6 @@ func (s *Set) BeginKill() func(context.Context) error {
 	}
 }
 
-// Running returns the state of the set as it matters to other nodes: Stopped if every guard is verified to be
-// stopped, Running if at least one runs, else Unknown.
-func (s *Set) Running(ctx context.Context) (State, error) {
-	all := Stopped
-	var errs []error
-	for _, g := range s.all() {
-		one, err := g.Running(ctx)
-		errs = append(errs, err)
-		if one == Running || all == Stopped {
-			all = one
-		}
-		if all == Running {
-			return Running, nil
-		}
-	}
-	return all, errors.Join(errs...)
-}
-
 // Close closes all guards.
 func (s *Set) Close() {
 	for _, g := range s.all() {

@@ -613,8 +613,9 @@ func TestMissingInterface(t *testing.T) {
 	h.until("10.9.0.1/24*", "10.9.0.100/24")
 	h.run("ip link add later0 type veth peer name later1")
 	h.hold()
-	if there, err := h.kernel.Has(h.want[1]); err != nil || !there {
-		t.Errorf("the address is on the new interface: %t, %v", there, err)
+	entries, err := h.kernel.Entries("later0")
+	if err != nil || len(entries) == 0 || entries[0].Place() != h.want[1].Place() {
+		t.Errorf("the new interface has the addresses %v: %v", entries, err)
 	}
 }
 

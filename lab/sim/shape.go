@@ -28,11 +28,7 @@ type Shape struct {
 	// node would return just when the checker looks for it.
 	ClearAfter time.Duration
 	Pause      time.Duration // see node.Config; 0: the daemon's own. A longer one stands for more claims
-	// Together has no effect.
-	//
-	// Deprecated: nodes always report together, as the daemon's do.
-	Together bool
-	Agents   bool // the files name a fence agent
+	Agents     bool          // the files name a fence agent
 	// Steady says that no timer is late and no swap is held up, unless a fault says so. Only then the timing reaches its fastest.
 	Steady bool
 	// Names says that every other host's file has other names for the claims. Tokens then start again with each name,

@@ -38,9 +38,6 @@ type Options struct {
 
 	// Beat is called at least every 400 ms while the loop runs. It tells the guardian that this process does not hang.
 	Beat func()
-	// Started is called when the first table is in the kernel, or when there will be none soon. It may be called
-	// again, and from any goroutine. It may be nil.
-	Started func()
 	// Leave ends the worker at once and leaves everything in place for a successor.
 	Leave <-chan struct{}
 	// Pause is how long to wait before doing anything, because earlier workers have died.
@@ -71,7 +68,6 @@ type daemon struct {
 	beaten   time.Time // when Beat was last called
 
 	knowsAddresses bool // see followAddresses
-	knowsKernel    bool // the first ReadKernel has been answered
 
 	kernel *kernel
 	checks *runner.Runner
@@ -104,9 +100,6 @@ const stopLimit = 10 * time.Second
 // Run runs checks and balances connections until ctx ends. It then restores the kernel's state as configured.
 // It returns nil after an orderly shutdown or after Leave, and [ErrRest] if there is nothing to do.
 func Run(ctx context.Context, opt Options) error {
-	if opt.Started == nil {
-		opt.Started = func() {}
-	}
 	d := &daemon{
 		opt: opt, log: opt.Logger, often: repeats.New(opt.Logger, "why"),
 		known:      map[lvs.CheckID]lvs.Result{},
@@ -170,7 +163,6 @@ func (d *daemon) firstPlan(ctx context.Context) (ready bool, err error) {
 			case errors.Is(l.Err, latest.ErrSlow): // a file that does not answer may do so later
 				rested = time.After(readAgain)
 			}
-			d.opt.Started()
 			d.log.Error("health checks and load balancing will not start until the configuration loads without errors", "err", l.Err)
 		case <-d.opt.Reload:
 			d.plans.Ask()

@@ -6,15 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/own"
-	"github.com/solovip/solovip/lvs"
 )
 
 // TestErrorsConcernWhoBalances: errors with which no node starts only concern this worker if the file has a virtual server.
@@ -35,9 +30,8 @@ func TestErrorsConcernWhoBalances(t *testing.T) {
 			defer stop()
 			var log await.Log
 			ended := make(chan error, 1)
-			var started atomic.Bool
 			go func() {
-				ended <- Run(ctx, Options{File: file, RunDir: dir, StateDir: dir, Logger: log.Logger(), Beat: func() {}, Started: func() { started.Store(true) }})
+				ended <- Run(ctx, Options{File: file, RunDir: dir, StateDir: dir, Logger: log.Logger(), Beat: func() {}})
 			}()
 			told := func() bool { return strings.Contains(log.String(), "load balancing will not start") }
 			look := time.NewTicker(5 * time.Millisecond)
@@ -55,27 +49,7 @@ func TestErrorsConcernWhoBalances(t *testing.T) {
 			if stop(); c.rests {
 				t.Errorf("it does not rest:\n%s", log.String())
 			}
-			if !started.Load() {
-				t.Error("the worker for VRRP, which reports the errors, has to wait")
-			}
 			t.Log("told to end, it ended with", <-ended)
 		})
-	}
-}
-
-// TestStartedAfterTheFirstSteps: the start is over when the kernel has got the steps that follow the first look at its table.
-func TestStartedAfterTheFirstSteps(t *testing.T) {
-	var applied atomic.Bool
-	started := make(chan bool, 2)
-	d := &daemon{opt: Options{Started: func() { started <- applied.Load() }}, work: new(errgroup.Group)}
-	d.kernel = newKernel(own.Network{}, func(lvs.Event) { applied.Store(true) })
-	d.kernel.refused, d.kernel.again = errors.New("no IPVS"), time.Now().Add(time.Hour) // nothing is done to the kernel's table
-	d.kernel.apply([]lvs.Step{lvs.Flush{}})
-	for _, ev := range []lvs.Event{lvs.Tick{}, lvs.Kernel{}, lvs.Kernel{}} {
-		d.reportStart(ev)
-	}
-	go d.kernel.run(t.Context())
-	if err := d.work.Wait(); err != nil || len(started) != 1 || !<-started {
-		t.Errorf("the start was not reported once, after the steps: %v", err)
 	}
 }

@@ -38,7 +38,6 @@ func (d *daemon) loop(ctx context.Context) error {
 		select {
 		case ev := <-d.events:
 			d.step(ev)
-			d.reportStart(ev)
 		case results, ok := <-d.checks.Results():
 			if !ok {
 				return errNoChecks
@@ -129,24 +128,6 @@ func (d *daemon) startCheck(a lvs.StartCheck) {
 	}
 	d.checks.Add(a.Check, c)
 }
-
-// reportStart calls Started when the steps that follow the first look at the kernel have been carried out.
-func (d *daemon) reportStart(ev lvs.Event) {
-	_, read := ev.(lvs.Kernel)
-	_, failed := ev.(lvs.KernelFailed)
-	if d.knowsKernel || !read && !failed {
-		return
-	}
-	d.knowsKernel = true
-	d.work.Go(func() error {
-		d.kernel.drain(startLimit)
-		d.opt.Started()
-		return nil
-	})
-}
-
-// startLimit is how long reportStart waits for the kernel. It is shorter than endWithin.
-const startLimit = time.Second
 
 // step passes an event to the balancer and carries out its actions.
 func (d *daemon) step(ev lvs.Event) {

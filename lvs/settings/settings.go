@@ -90,11 +90,6 @@ func New(cfg *config.Config) Settings {
 	return s
 }
 
-// Next returns the same as [New].
-//
-// Deprecated: use New.
-func (s Settings) Next(cfg *config.Config) Settings { return New(cfg) }
-
 // Script returns the script for a notification, including its user, or false if there is none.
 func (s Settings) Script(n lvs.Notify) (reading.Command, bool) {
 	v := s.servers[n.Server]

@@ -167,7 +167,7 @@ func (d *daemon) openSettings(cfg *config.Config) error {
 
 // unfit returns the error for a configuration that was read without errors but cannot run a node.
 func (d *daemon) unfit(err error) error {
-	return fmt.Errorf("%s: %w: %w", d.opt.File, ErrConfig, err)
+	return fmt.Errorf("%s: %w: %w", d.opt.File, member.ErrConfig, err)
 }
 
 // finishJoin ends the standby mode that `solovip join` has begun, once the peer has joined.

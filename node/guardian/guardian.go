@@ -76,10 +76,6 @@ type Worker struct {
 	// Abandoned is called in the same way when the last process has failed, and no other one will be started. It is not called after a
 	// second signal. It may be nil.
 	Abandoned func()
-	// Later has no effect.
-	//
-	// Deprecated: all workers start at once.
-	Later time.Duration
 }
 
 // Config configures the guardian.

@@ -100,11 +100,6 @@ func (l *Link) Here() { l.say(wordHere) }
 // Beat says that the loop is running. Call it at least every BeatEvery.
 func (l *Link) Beat() { l.say(wordBeat) }
 
-// Started does nothing.
-//
-// Deprecated: no worker waits for the start of another.
-func (l *Link) Started() {}
-
 // Final says that this process is ending by its own decision and must not be restarted.
 func (l *Link) Final() { l.say(wordFinal) }
 

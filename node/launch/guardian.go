@@ -24,9 +24,9 @@ import (
 // runGuardian runs a node: this process becomes the guardian, and runs the same program again as its workers.
 func runGuardian(c *cli.Context, opt Options) error {
 	services := protectServices(c.Context, opt)
-	_, err := EnterNetwork(opt)
+	err := EnterNetwork(opt)
 	for err != nil && ServiceRests(opt.RunDir, opt.File) {
-		_, err = EnterNetwork(opt)
+		err = EnterNetwork(opt)
 	}
 	if err != nil {
 		services.abandon()
@@ -91,14 +91,12 @@ func runGuardian(c *cli.Context, opt Options) error {
 // EnterNetwork moves this process into the network namespace that the configuration names. For that the program may
 // have to be executed again. If the previous run died, the copy of its configuration is used, because what that run
 // left is in its namespace.
-//
-// mayWait is always false. It remains for callers of earlier releases.
-func EnterNetwork(opt Options) (mayWait bool, err error) {
+func EnterNetwork(opt Options) error {
 	by := config.Options{ConfigID: opt.ConfigID, Keepalived: opt.Keepalived}
 	if former := control.ConfigCopy(opt.RunDir); exists(former) {
 		by.FS = os.DirFS(former)
 	}
-	return false, config.ReadOutline(opt.File, by).Network.Enter()
+	return config.ReadOutline(opt.File, by).Network.Enter()
 }
 
 func exists(path string) bool {

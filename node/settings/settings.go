@@ -33,10 +33,6 @@ type Settings struct {
 	// Turn is the shortest time between two rounds of timers in the daemon. Without it a thousand instances would
 	// wake the daemon a thousand times a second.
 	Turn time.Duration
-	// Leisurely is always false.
-	//
-	// Deprecated: the daemon has no idle mode.
-	Leisurely bool
 }
 
 // Instance has the daemon's settings for one VRRP instance.

@@ -10,6 +10,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/internal/core/grant"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -121,11 +122,12 @@ func Takeovers(cfg *config.Config, t witness.Timing) []Takeover {
 	var all []Takeover
 	for _, in := range cfg.Instances {
 		down := vrrp.MasterDownInterval(vrrp.Version(in.Version), in.Priority, in.AdvertInt, in.DownAdverts)
-		expected := node.TakeOver(Mode(cfg), t, in.AdvertInt, down)
+		expected := grant.TakeOver(Mode(cfg), t, in.AdvertInt, down)
 		if cfg.Bucket != nil {
 			expected = expected.ByBucket()
 		}
-		all = append(all, Takeover{Instance: in.Name, Expected: expected, VRRPAlone: node.TakeOver(arbiter.ModeVRRP, t, in.AdvertInt, down)})
+		alone := grant.TakeOver(arbiter.ModeVRRP, t, in.AdvertInt, down)
+		all = append(all, Takeover{Instance: in.Name, Expected: node.Window(expected), VRRPAlone: node.Window(alone)})
 	}
 	return all
 }

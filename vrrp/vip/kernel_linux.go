@@ -7,7 +7,6 @@ import (
 	"math"
 	"net/netip"
 	"os"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -227,16 +226,6 @@ func (k *Kernel) deleteAddress(index int, p netip.Prefix, exact bool) error {
 	}
 	_, err := request.Execute(unix.NETLINK_ROUTE, 0)
 	return err
-}
-
-// Has reports whether the address is on its interface with any prefix length. If the interface does not exist,
-// it returns false without an error.
-func (k *Kernel) Has(a Address) (bool, error) {
-	entries, err := k.Entries(a.Interface)
-	if errors.Is(err, ErrInterface) {
-		return false, nil
-	}
-	return slices.ContainsFunc(entries, func(e holding.Entry) bool { return e.Place() == a.Place() }), err
 }
 
 // Entries returns the addresses of an interface in the kernel's order, IPv4 first. The error wraps ErrInterface

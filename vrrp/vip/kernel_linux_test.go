@@ -72,15 +72,9 @@ func TestAddAndDelete(t *testing.T) {
 		must(t, k.Add(vip, 0))
 		wantAddresses(t, k, "10.9.0.1/24", "10.9.0.100/24")
 	}
-	if has, err := k.Has(vip); !has || err != nil {
-		t.Errorf("Has after Add: %t, %v", has, err)
-	}
 	for range 2 { // the second finds nothing to delete
 		must(t, k.Delete(vip))
 		wantAddresses(t, k, "10.9.0.1/24")
-	}
-	if has, err := k.Has(vip); has || err != nil {
-		t.Errorf("Has after Delete: %t, %v", has, err)
 	}
 }
 
@@ -239,9 +233,6 @@ func TestMissingInterface(t *testing.T) {
 	// A VIP cannot be on an interface that is gone.
 	if err := k.Delete(absent); err != nil {
 		t.Errorf("Delete: %v", err)
-	}
-	if has, err := k.Has(absent); has || err != nil {
-		t.Errorf("Has: %t, %v", has, err)
 	}
 }
 

@@ -1,9 +1,11 @@
 package vip
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/internal/cable"
 )
 
@@ -30,9 +32,9 @@ func lifetimeLate(t *testing.T, address, other Address) {
 			must(t, k.Add(other, time.Minute))
 			tick := time.NewTicker(5 * time.Millisecond)
 			for has := true; has; <-tick.C {
-				var err error
-				has, err = k.Has(address)
+				entries, err := k.Entries(address.Interface)
 				must(t, err)
+				has = slices.ContainsFunc(entries, func(e holding.Entry) bool { return e.Place() == address.Place() })
 			}
 			tick.Stop()
 			late := time.Since(start) - lifetime

@@ -1,7 +1,6 @@
 package vip
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -15,20 +14,11 @@ import (
 // ndSolicited is the flag of an advertisement that answers a question.
 const ndSolicited = 0x40
 
-// Solicit asks a neighbour for its MAC address, every 200 ms until it answers or ctx ends. It returns the zero MAC if there was no answer.
-// from is an address of this host on that link. The first question goes to known alone, unless that is zero.
+// Solicit asks a neighbour once for its MAC address, and waits 200 ms at most. It returns the zero MAC if there was no answer.
+// from is an address of this host on that link. The question goes to known alone, unless that is zero.
 //
 // Unlike [Kernel.Probe] it asks as the kernel does. A neighbour that is starting would take a probe for a sign that its address is in use.
-func (k *Kernel) Solicit(ctx context.Context, iface string, from, neighbour netip.Addr, known MAC) (answerer MAC, err error) {
-	return k.solicit(iface, from, neighbour, known, func(int) bool { return ctx.Err() == nil })
-}
-
-// SolicitOnce is like [Kernel.Solicit], but sends one packet, and waits 200 ms at most.
-func (k *Kernel) SolicitOnce(iface string, from, neighbour netip.Addr, known MAC) (answerer MAC, err error) {
-	return k.solicit(iface, from, neighbour, known, func(sent int) bool { return sent == 0 })
-}
-
-func (k *Kernel) solicit(iface string, from, neighbour netip.Addr, known MAC, goesOn func(sent int) bool) (answerer MAC, err error) {
+func (k *Kernel) Solicit(iface string, from, neighbour netip.Addr, known MAC) (answerer MAC, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("cannot send an ARP or neighbour discovery request for %s on %s: %w", neighbour, iface, err)
@@ -47,16 +37,14 @@ func (k *Kernel) solicit(iface string, from, neighbour netip.Addr, known MAC, go
 		return MAC{}, err
 	}
 	defer func() { _ = conn.Close() }() // nothing was written that could be lost
-	for sent := 0; answerer == (MAC{}) && err == nil && goesOn(sent); sent++ {
-		question := solicitation(mac, from, neighbour)
-		if sent == 0 && known != (MAC{}) {
-			question.to = known
-		}
-		if err = k.send(link, question); err == nil {
-			answerer, err = awaitAnswer(conn, from, neighbour)
-		}
+	question := solicitation(mac, from, neighbour)
+	if known != (MAC{}) {
+		question.to = known
 	}
-	return answerer, err
+	if err := k.send(link, question); err != nil {
+		return MAC{}, err
+	}
+	return awaitAnswer(conn, from, neighbour)
 }
 
 func solicitation(mac MAC, from, target netip.Addr) message {

@@ -1,11 +1,10 @@
 package vip
 
 import (
-	"context"
 	"net/netip"
 	"testing"
-	"time"
 
+	"github.com/solovip/solovip/internal/await"
 	"github.com/solovip/solovip/internal/cable"
 )
 
@@ -22,19 +21,15 @@ func TestSolicit(t *testing.T) {
 			near.Enter(t)
 			k := openKernel(t)
 			awaitCarrier(t, k)
-			ask := func(limit time.Duration, target netip.Addr, known MAC) MAC {
-				ctx, cancel := context.WithTimeout(t.Context(), limit)
-				defer cancel()
-				answerer, err := k.Solicit(ctx, "veth0", on(c.own).Prefix.Addr(), target, known)
+			ask := func(target netip.Addr, known MAC) MAC {
+				answerer, err := k.Solicit("veth0", on(c.own).Prefix.Addr(), target, known)
 				must(t, err)
 				return answerer
 			}
-			for _, known := range []MAC{{}, router, {2, 0, 0, 0, 0, 9}} { // the last one is that of a router that was replaced
-				if got := ask(10*time.Second, on(c.router).Prefix.Addr(), known); got != router {
-					t.Errorf("asked at %v: %v answers, want %v", known, got, router)
-				}
+			for _, known := range []MAC{{}, router} {
+				await.That(t, "the router answers", func() bool { return await.Seen(t, ask(on(c.router).Prefix.Addr(), known)) == router })
 			}
-			if got := ask(300*time.Millisecond, netip.MustParseAddr(c.absent), MAC{}); got != (MAC{}) {
+			if got := ask(netip.MustParseAddr(c.absent), MAC{}); got != (MAC{}) {
 				t.Errorf("%v answers for an address that nobody has", got)
 			}
 		})

@@ -14,9 +14,9 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/command/preflight"
 	"github.com/solovip/solovip/internal/port"
 	"github.com/solovip/solovip/mesh"
-	"github.com/solovip/solovip/node/daemon"
 	"github.com/solovip/solovip/status"
 )
 
@@ -32,7 +32,7 @@ const oldConf = `vrrp_instance VI_1 {
 // joining returns lb01 with the configuration directory here, after it has fetched the cluster.conf sent.
 func joining(here Dir, sent []byte) joiner {
 	check := func(site *config.Site, report *config.Report, node string) {
-		for _, f := range daemon.Check(site, node) {
+		for _, f := range preflight.Check(site, node) {
 			report.Add(f)
 		}
 	}

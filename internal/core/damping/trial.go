@@ -33,8 +33,6 @@ type Trial struct {
 	Proven time.Time `json:"proven,omitzero"`  // when the services last recovered from a failure
 
 	GoodStart time.Duration `json:"good_start,omitempty"` // how long the services take to become healthy; 0 if that is not known
-	// Cuts is not used. It stays because programs can reach it through node.StoreTrial.
-	Cuts int `json:"cuts,omitempty"`
 
 	// VIPs says how the addresses with try_vip answered on this node. Unsettled marks one that was silent, but may be tried again.
 	VIPs readiness.Results `json:"vips,omitempty"`

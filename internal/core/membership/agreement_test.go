@@ -213,3 +213,10 @@ func TestOutlastCountsOnlyWhatARestartFinds(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeThatIsNotListedWasNotReplaced(t *testing.T) {
+	file := list(0, 1, 2)
+	if New("n1", file, State{Members: list(3, 2), File: file}).Replaced() {
+		t.Error("n1 counts as replaced, although the list has no node of that name")
+	}
+}

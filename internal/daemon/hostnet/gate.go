@@ -13,6 +13,7 @@ import (
 	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/holding"
 	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/internal/host/nftcheck"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp/vip"
@@ -108,7 +109,7 @@ const AnotherKernel = "install the missing kernel modules, or use a kernel that 
 // GateError adds a remedy to the error with which setting up the gate has failed.
 func GateError(mode arbiter.Mode, err error) error {
 	remedy := "load the module nf_tables, and give this process CAP_NET_ADMIN; if nf_tables is not available,"
-	if errors.Is(err, gate.ErrRefused) {
+	if errors.Is(err, nftcheck.ErrRefused) {
 		remedy = AnotherKernel + ", or"
 	}
 	return fmt.Errorf("mode %v needs nftables rules that block a VIP when its permission expires, "+

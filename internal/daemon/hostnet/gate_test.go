@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/fencing/gate"
 	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/nftcheck"
 	"github.com/solovip/solovip/node"
 )
 
 // TestGateErrorHasTheRemedy: who has nf_tables is not told to load it.
 func TestGateErrorHasTheRemedy(t *testing.T) {
-	got := GateError(arbiter.ModeLease, fmt.Errorf("%w tables", gate.ErrRefused)).Error()
+	got := GateError(arbiter.ModeLease, fmt.Errorf("%w tables", nftcheck.ErrRefused)).Error()
 	if !strings.HasSuffix(got, "this kernel refuses tables): "+AnotherKernel+", or set fencing { gate lifetime }") {
 		t.Error(got)
 	}

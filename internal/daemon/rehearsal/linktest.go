@@ -108,7 +108,7 @@ func (t *linkTest) askOn(p *port, due []*target) {
 	var asking sync.WaitGroup
 	answerers := make([]vip.MAC, len(due))
 	for i, one := range due {
-		asking.Go(func() { answerers[i], _ = t.host.Kernel.SolicitOnce(one.name, one.from, one.target, one.addressee()) })
+		asking.Go(func() { answerers[i], _ = t.host.Kernel.Solicit(one.name, one.from, one.target, one.addressee()) })
 	}
 	asking.Wait()
 	for i, one := range due {

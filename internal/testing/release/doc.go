@@ -1,5 +1,5 @@
-// Package release gives tests the former releases: their list, their source, their program, and the record of what
-// they offer to other programs.
+// Package release gives tests the list of the releases. For the last release it also has the source, the program, and the record of
+// what that release offers to other programs.
 //
 // The file RELEASES at the root of the repository has the list. A release is unpacked from the history and built
 // once, into solovip/releases/COMMIT in the user's cache directory. Several processes may ask at the same time.
@@ -10,8 +10,8 @@
 // testdata/COMMIT has a file for each kind of thing: commands and flags, exit codes, JSON fields, routes, metrics,
 // keywords, and what scripts are given. The tests whose names begin with TestOffers take the same from today's code,
 // and fail when something that is recorded is gone or has changed. Additions pass. A record is never edited to make
-// a test pass; the comments in that of the first release mark what the second one broke. The Go API is not recorded:
-// .ci/apidiff takes it from the history.
+// a test pass, except to comment out what the changelog announces as removed. The Go API is not recorded: `make api` reads
+// it from the release's source.
 //
 // # To record a release
 //
@@ -25,8 +25,8 @@
 //
 // That writes the files that the newest release lacks, and overwrites none. The last command renews the release's figures in the table
 // of outages. Remove the rows from lab/sim/testdata/outages-worse.txt before it. Set the version to the next number with
-// "~dev". Give the release a heading in CHANGELOG.md and a row in docs/reference/releases.md. Remove the names from
-// .ci/apidiff-added.txt. A story that relies on what the newest release lacks has to name its release now. Commit all that together.
+// "~dev". Give the release a heading in CHANGELOG.md and a row in docs/reference/releases.md. Delete the record of the release before it,
+// but keep that release's stored state. Raise arbiter.OldestRelease. Commit all that together.
 //
 // Start reading at All, and at Offers. No program imports the package.
 package release

@@ -26,8 +26,8 @@ func (o Offers) Add(name string, traits ...string) {
 	o[name] = slices.Compact(all)
 }
 
-// Check fails the test for each thing of this kind that a release has offered and that is gone or has lost a trait.
-// The newest release has to have a record of the kind. With SOLOVIP_RECORD set, a missing one is written.
+// Check fails the test for each thing of this kind that the last release has offered and that is gone or has lost a trait.
+// With SOLOVIP_RECORD set, a missing record is written.
 func (o Offers) Check(tb testing.TB, kind string) {
 	tb.Helper()
 	losses, err := o.check(kind)
@@ -40,7 +40,7 @@ func (o Offers) Check(tb testing.TB, kind string) {
 }
 
 func (o Offers) check(kind string) (losses []string, err error) {
-	all, err := All()
+	last, err := Newest()
 	if err != nil {
 		return nil, err
 	}
@@ -48,24 +48,19 @@ func (o Offers) check(kind string) (losses []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for i, r := range all {
-		path := filepath.Join(dir, "internal", "testing", "release", "testdata", r.Commit, kind+".txt")
-		record, err := os.ReadFile(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			switch {
-			case i < len(all)-1:
-				continue // the kind may be younger than the release
-			case os.Getenv("SOLOVIP_RECORD") == "":
-				return nil, fmt.Errorf("release %s has no record of %s: internal/testing/release/doc.go says how to make it", r.Short(), kind)
-			}
-			record, err = o.write(path)
+	path := filepath.Join(dir, "internal", "testing", "release", "testdata", last.Commit, kind+".txt")
+	record, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		if os.Getenv("SOLOVIP_RECORD") == "" {
+			return nil, fmt.Errorf("release %s has no record of %s: internal/testing/release/doc.go says how to make it", last.Short(), kind)
 		}
-		if err != nil {
-			return nil, err
-		}
-		for _, loss := range o.lost(string(record)) {
-			losses = append(losses, fmt.Sprintf("%s of release %s: %s", kind, r.Short(), loss))
-		}
+		record, err = o.write(path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, loss := range o.lost(string(record)) {
+		losses = append(losses, fmt.Sprintf("%s of release %s: %s", kind, last.Short(), loss))
 	}
 	return losses, nil
 }

@@ -32,9 +32,8 @@ func TestARecordIsWrittenOnceAndHeld(t *testing.T) {
 	step(first, "1", released, "")
 	step(first, "", Offers{"--json": {"also -j", "bool"}, "--help": nil, "--new": nil}, "")
 	step(first, "", Offers{"--json": {"string"}, "--help": nil}, `"--json" has lost ["bool"], and now has ["string"]`)
-	for _, releases := range []string{first, first + second} { // recording hides no loss
-		step(releases, "1", Offers{"--json": {"bool"}}, `flags of release aaaaaaaa: "--help" is gone`)
-	}
+	step(first, "1", Offers{"--json": {"bool"}}, `flags of release aaaaaaaa: "--help" is gone`) // recording hides no loss
+	step(first+second, "", released, "release bbbbbbbb has no record of flags")
 }
 
 func TestTheFieldsOfJSON(t *testing.T) {
