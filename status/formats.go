@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/format"
 )
@@ -81,10 +82,27 @@ func (m Mismatch) Problem(member string) health.Problem {
 	return p
 }
 
-// OtherRelease returns the first problem that comes from the release of a member.
+// aboutRelease marks the problem of a member that is heard, although its release is too old.
+const aboutRelease = "release"
+
+// tooOld returns the problem of a member that is heard, but runs a release that is not supported beside this one.
+func tooOld(r *arbiter.Report) health.Problem {
+	return health.Problem{
+		Kind: health.Version, Level: health.Degraded, Member: r.Node, About: aboutRelease, Next: arbiter.UpgradeTooOld,
+		Text: "it runs a release of solovip that is too old: this release supports only members with " + arbiter.OldestRelease + " or later",
+	}
+}
+
+// excludesByRelease reports whether the problem says that a member's release keeps it from taking part. A member that is merely too old
+// still votes and takes VIPs, so it explains no outage.
+func excludesByRelease(p health.Problem) bool {
+	return p.Kind == health.Version && p.About != aboutRelease
+}
+
+// OtherRelease returns the first problem which says that a member's release keeps it from taking part.
 func OtherRelease(problems []health.Problem) (p health.Problem, found bool) {
 	for _, p := range problems {
-		if p.Kind == health.Version {
+		if excludesByRelease(p) {
 			return p, true
 		}
 	}

@@ -104,6 +104,9 @@ func Meet(all []Heard) []health.Problem {
 		if !h.Fresh {
 			continue
 		}
+		if arbiter.ComesFromTooOld(&h.Report) {
+			met = append(met, tooOld(&h.Report))
+		}
 		if len(h.Report.Claims) > 0 {
 			nodes++
 		}
@@ -227,7 +230,8 @@ func Absent(name string, witness, leaving, voters bool) health.Problem {
 // Apart reports whether the problems say why a member takes no part in the cluster.
 func Apart(problems []health.Problem, member string) bool {
 	return slices.ContainsFunc(problems, func(p health.Problem) bool {
-		return p.Member == member && (p.Kind == health.Mode || p.Kind == health.Station || p.Kind == health.Version || p.Kind == health.Unheard && p.About == "")
+		unheard := p.Kind == health.Unheard && p.About == ""
+		return p.Member == member && (p.Kind == health.Mode || p.Kind == health.Station || excludesByRelease(p) || unheard)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/internal/core/quote"
 	"github.com/solovip/solovip/internal/daemon/member"
 	"github.com/solovip/solovip/internal/daemon/stoptime"
@@ -124,6 +125,9 @@ func takeOver(c *cli.Context) error {
 	before, err := snapshotAt(c.Context, dir)
 	if err != nil {
 		return err
+	}
+	if err := diagnose.RefuseTooOld(before); err != nil {
+		return fmt.Errorf("live upgrade refused: %w", err)
 	}
 	old, err := signalNode(dir, guardian.TakeOver)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/internal/core/diagnose"
 )
 
 // reloadAll has the node of this host lead the reload of all nodes.
@@ -68,12 +69,10 @@ func askToReloadAll(c *cli.Context, request control.ReloadAllRequest) (control.R
 	if err != nil {
 		return control.ReloadAllResult{}, err
 	}
-	result, err := client.ReloadAll(c.Context, request)
-	if errors.Is(err, control.ErrUnreachable) && running.Version != version {
-		err = fmt.Errorf("%w. The daemon is running a different version (%s): "+
-			"run `solovip reload` on each node, ending with the holder", err, running.Version)
+	if err := diagnose.RefuseTooOld(running); err != nil {
+		return control.ReloadAllResult{}, err
 	}
-	return result, err
+	return client.ReloadAll(c.Context, request)
 }
 
 func previewsText(nodes []control.NodeReload, whole bool) string {

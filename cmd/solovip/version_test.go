@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/release"
 )
 
@@ -46,5 +47,15 @@ func TestPackagesHaveTheVersionOfTheProgram(t *testing.T) {
 		if string(use[1]) != version {
 			t.Errorf("the Makefile has %s, and the program %s", use[0], version)
 		}
+	}
+}
+
+func TestOnlyTheLastReleaseIsSupportedBesideThisOne(t *testing.T) {
+	newest, err := release.Newest()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if arbiter.OldestRelease != newest.Number {
+		t.Errorf("arbiter.OldestRelease is %s, but the last release is %s", arbiter.OldestRelease, newest.Number)
 	}
 }

@@ -29,6 +29,7 @@ func TestReleasesBuild(t *testing.T) {
 		released(t, r)
 	}
 	packageOf(t, newestRelease(t))
+	tooOldProgram(t)
 }
 
 func TestDownloadsBuild(t *testing.T) {

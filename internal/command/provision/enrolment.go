@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/enrol"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/internal/core/preset"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/status"
@@ -241,9 +243,23 @@ func (h Host) enrolClusters(now control.WitnessSnapshot) ([]enrol.Cluster, error
 		if !cluster.Insecure {
 			c.MeshKey, c.Flaw = os.ReadFile(cluster.KeyFile)
 		}
+		c.Flaw = cmp.Or(c.Flaw, refuseTooOld(state))
 		all = append(all, c)
 	}
 	return all, nil
+}
+
+// refuseTooOld returns an error if the witness hears a member whose release is too old. state is nil if the witness does not answer.
+func refuseTooOld(state *control.WitnessCluster) error {
+	if state == nil {
+		return nil
+	}
+	for _, m := range state.Members {
+		if err := diagnose.RefuseRelease(m.Name, m.Version); m.Alive && err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // knownVIPs returns the VIPs that the nodes have reported to the witness or, if there are none, those of `init --vip`. state is nil if the

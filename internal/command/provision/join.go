@@ -14,6 +14,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/health"
+	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/internal/host/unitname"
 	"github.com/solovip/solovip/internal/wait"
 	"github.com/solovip/solovip/mesh"
@@ -74,6 +75,12 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 		return err
 	}
 	j.runs = mode != ""
+	if j.runs {
+		now, _ := opt.Status(ctx) // a daemon that does not answer is not known to be too old
+		if err := diagnose.RefuseTooOld(now); err != nil {
+			return err
+		}
+	}
 	// standalone means that solovip is not running here in mode lease or quorum yet. Further down, moves means that solovip is running in
 	// such a mode, but in a different cluster.
 	standalone := !j.runs || mode == arbiter.ModeVRRP.String() || mode == arbiter.ModeVeto.String()

@@ -13,7 +13,7 @@ import (
 
 // Config is what a story chooses about its Cluster. In the texts, @DIR@ stands for the directory of each node.
 type Config struct {
-	Mode     arbiter.Mode // ModeLease or ModeQuorum
+	Mode     arbiter.Mode // ModeLease, ModeQuorum or ModeVeto; in ModeVeto, W1 is no member
 	Instance string       // more lines for vrrp_instance VI_1, such as a track_script
 	Blocks   string       // more blocks for both nodes, such as a guard
 	Quiet    bool         // for measurements: nobody watches for two holders, and the nodes write no debug log
@@ -22,7 +22,7 @@ type Config struct {
 const clusterBlock = `cluster edge {
     node n1 %s
     node n2 %s
-    witness w1 %s
+    %s
     key_file %s
 }
 `
@@ -50,14 +50,17 @@ vrrp_instance VI_1 {
 // configure writes the configuration of each member.
 func (c *Cluster) configure(cfg Config) {
 	c.tb.Helper()
-	if cfg.Mode != arbiter.ModeLease && cfg.Mode != arbiter.ModeQuorum {
-		c.tb.Fatalf("a Cluster has the mode lease or quorum: for %v, add hosts to a Network", cfg.Mode)
+	if !cfg.Mode.Consults() {
+		c.tb.Fatalf("a Cluster has the mode lease, quorum or veto: for %v, add hosts to a Network", cfg.Mode)
 	}
 	key := filepath.Join(c.Dir, "mesh.key")
 	c.run(program(c.tb), "keygen", "-o", key)
 	ca := authority.New(c.tb, c.tb.TempDir())
 	membership := func(h *Host) string {
-		text := fmt.Sprintf(clusterBlock, c.N1.Addr, c.N2.Addr, c.W1.Addr, key)
+		if cfg.Mode == arbiter.ModeVeto {
+			return fmt.Sprintf(clusterBlock, c.N1.Addr, c.N2.Addr, "", key)
+		}
+		text := fmt.Sprintf(clusterBlock, c.N1.Addr, c.N2.Addr, "witness w1 "+c.W1.Addr, key)
 		if cfg.Mode == arbiter.ModeQuorum {
 			return text
 		}
