@@ -85,7 +85,7 @@ type Report struct {
 	// Answering has the third parties that steadily answer the node on the links of its addresses. Silent has those that do not answer.
 	Answering []netip.Addr `json:"answering,omitempty"`
 	Silent    []netip.Addr `json:"silent,omitempty"`
-	// Ranks says that the node's release reports Findings. Those here concern all its claims.
+	// Ranks is set by every node whose release reports Findings. The Findings here concern all the node's claims.
 	Ranks    bool     `json:"ranks,omitempty"`
 	Findings Findings `json:"findings,omitempty"`
 	// Passing has the checks with a positive weight that pass on the node.
@@ -130,7 +130,7 @@ type ClaimReport struct {
 	Priority uint8  `json:"priority"`
 	Address  string `json:"address,omitempty"` // breaks ties of priorities
 	Barred   string `json:"barred,omitempty"`  // why the node would not take it; empty: it would
-	// BarredCode classifies Barred. Older members send none, so read both with Reason.
+	// BarredCode classifies Barred. Reason returns both.
 	BarredCode ReasonCode `json:"barred_code,omitempty"`
 	// GuardLimit is the longest time that the guarded services take to stop on this node.
 	GuardLimit time.Duration `json:"guard_limit,omitempty"`

@@ -1,6 +1,6 @@
 package arbiter
 
-import "strings"
+import "cmp"
 
 // Reason says why a node may not hold a claim. Programs decide by Code and Subject; Text is for people. The zero Reason is none.
 type Reason struct {
@@ -53,20 +53,5 @@ func (r Reason) Manual() bool {
 
 // Reason returns why the node would not take the claim.
 func (c ClaimReport) Reason() Reason {
-	if c.BarredCode == "" {
-		return Because(legacyCode(c.Barred), c.Barred)
-	}
-	return Because(c.BarredCode, c.Barred)
-}
-
-// legacyCode reads the text in the report of an older member, which sends no code. The sentences are those of release 18dbe309:
-// they must stay when this release's are reworded.
-func legacyCode(text string) ReasonCode {
-	switch {
-	case text == "the daemon is stopping":
-		return ReasonStopping
-	case strings.Contains(text, "wait another"):
-		return ReasonWaiting
-	}
-	return ReasonOther
+	return Because(cmp.Or(c.BarredCode, ReasonOther), c.Barred)
 }

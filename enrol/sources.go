@@ -18,7 +18,7 @@ import (
 // until its timeout.
 const sourcesAtOnce = 32
 
-// refusalHeader tells the client whether another source address might be accepted. Releases up to 0.7.0 do not send it.
+// refusalHeader tells the client whether another source address might be accepted.
 const (
 	refusalHeader  = "Solovip-Refused"
 	refusedSource  = "source"

@@ -91,7 +91,7 @@ const failbackAfter = 5 * time.Second
 func (c *claim) postponeFailback(now time.Time) {
 	self, holder := c.n.cfg.Name, c.n.peers.by[c.verdict.Peer]
 	sound := c.at(now).judgePeer(holder.name).Level == readiness.Ready
-	alone := holder.report.Rehearsal.At != 0 && !slices.Contains(holder.report.Needs, self) // an older release does not say
+	alone := holder.report.Rehearsal.At != 0 && !slices.Contains(holder.report.Needs, self) // Needs is not known before the first rehearsal
 	if !sound {
 		c.request.postponed = time.Time{}
 	}

@@ -37,7 +37,7 @@ func Seen(n *Node, now time.Time, host func() []health.Problem) []health.Problem
 
 // judgement returns the overall verdict on the cluster.
 func (v view) judgement(facts *diagnose.Node) status.Judgement {
-	// This node is judged by a report, as its peers are. Ranks marks a report from a release that lists findings for ranking the nodes.
+	// This node is judged by a report, as its peers are.
 	own := arbiter.Report{Node: v.n.cfg.Name, Clock: v.now.UnixMilli(), Disk: v.n.disk, Ranks: true}
 	for i, c := range v.n.inOrder() {
 		own.Claims = append(own.Claims, c.at(v.now).report())

@@ -53,9 +53,8 @@ func (s claimView) mayPassElsewhere(rule tracking.Rule) bool {
 	return slices.ContainsFunc(s.n.peers.nodes, func(name string) bool {
 		p := s.n.peers.by[name]
 		said, _ := p.report.Claim(s.cfg.Name)
-		// A peer is known to fail the check only if its priority is lowered, and the check is missing from its list of passing ones. That
-		// list is not relied on for an older release (Ranks is false).
-		fails := said.Lowered && p.report.Ranks && !slices.Contains(p.report.Passing, rule.String())
+		// A peer is known to fail the check only if its priority is lowered, and the check is missing from its list of passing ones.
+		fails := said.Lowered && !slices.Contains(p.report.Passing, rule.String())
 		return s.hears(p) && !fails
 	})
 }

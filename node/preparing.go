@@ -91,9 +91,8 @@ func (c *claim) stillPrepares(node string) bool {
 	return r.Holds && r.Since == 0 // Since is set only once the VIPs are up
 }
 
-// comesEarly reports whether some guards of the claim start before its address. That is switched off while a member runs a release that
-// does not support it.
-func (c *claim) comesEarly() bool { return c.cfg.Stateful.Early && Lagging(c.n) == "" }
+// comesEarly reports whether some guards of the claim start before its address.
+func (c *claim) comesEarly() bool { return c.cfg.Stateful.Early }
 
 // serves reports whether this node has the claim, and its guarded services should run.
 func (c *claim) serves() bool {

@@ -37,7 +37,7 @@ func (s claimView) peerRanking() readiness.Ranking { return readiness.Rank(s.jud
 // apply to all claims.
 func (s claimView) judgeSelf() readiness.Node {
 	last := &s.n.reports.last
-	own := arbiter.Report{Ranks: true, Findings: last.Findings, Blocked: last.Blocked, BlockedCode: last.BlockedCode}
+	own := arbiter.Report{Findings: last.Findings, Blocked: last.Blocked, BlockedCode: last.BlockedCode}
 	return readiness.JudgeClaim(readiness.Member{Name: s.n.cfg.Name, Report: &own}, s.report())
 }
 

@@ -31,8 +31,7 @@ func Formats(n *Node) status.Formats {
 }
 
 // Lagging returns the comma-separated names of the members whose last report was in format 2 (format.Unnumbered), or "" if there are none.
-// Such a release does not support services that start before the VIP is added, databases that are promoted on the holder, or the record of
-// who last ran a service.
+// Such a release is too old, but is still heard. It ignores the record of who last ran a service, so a failover could serve stale data.
 func Lagging(n *Node) string {
 	names := slices.DeleteFunc(slices.Concat(n.peers.nodes, n.peers.witnesses), func(name string) bool {
 		r := &n.peers.by[name].report

@@ -150,8 +150,8 @@ func (s claimView) serviceFacts() diagnose.Services {
 		return is(diagnose.ServiceRecovering, "", wording.AgainWhenSteady.String())
 	case s.unproven() && !s.failedByVIP(): // they failed when this node last held the claim, and have not worked here since
 		return is(diagnose.ServiceFailedBefore, "", s.damping.Trial().Failed)
-	// The claim uses settings for databases (Stateful), and Lagging names the members whose release is too old to support them.
-	case s.cfg.Stateful != Stateful{} && Lagging(s.n) != "":
+	// The claim needs the record of who last ran its service, and Lagging names the members whose release is too old to keep it.
+	case s.cfg.Stateful.Guard != "" && Lagging(s.n) != "":
 		return is(diagnose.ServiceNotUpgraded, Lagging(s.n), "")
 	}
 	return diagnose.Services{}

@@ -138,7 +138,7 @@ func Meet(all []Heard) []health.Problem {
 		ranking := rank(all, p.Claim)
 		check := failedCheck{problem: p, everywhere: len(failing[p.About]) == nodes}
 		backup := healthyBackup(ranking)
-		if !slices.Contains(failing[p.About], backup) { // 0.2.0 does not report Lowered
+		if !slices.Contains(failing[p.About], backup) {
 			check.backup = backup
 		}
 		met[i] = check.on(ranking.Of(p.Member))

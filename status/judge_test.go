@@ -127,25 +127,21 @@ func TestForcedTakeoverKeepsOthersOff(t *testing.T) {
 	}
 }
 
-// TestOutageByRelease: each release reports a failed script in its own way. The backup is in standby.
-func TestOutageByRelease(t *testing.T) {
+// Whether a failed script on the holder is an outage depends on its finding. The backup is in standby.
+func TestWhichFailedScriptIsAnOutage(t *testing.T) {
 	for name, c := range map[string]struct {
-		findings   arbiter.Findings // empty: the release has none
+		findings   arbiter.Findings
 		level      health.Verdict
 		everywhere bool
 		down       bool
 	}{
-		"0.4.0, a penalty":                 {"", health.Degraded, false, true},
-		"0.4.0, a bonus of the other node": {"", health.OK, false, false},
-		"0.4.0, a bonus of no node":        {"", health.OK, true, true},
-		"0.5.0, a bonus of the other node": {"bonus-missing\tscript chk", health.OK, false, false},
-		"0.5.0, a bonus of no node":        {"bonus-missing\tscript chk", health.OK, true, true},
-		"an advisory check":                {"tracker-lowers\tscript chk", health.Degraded, true, false},
-		"a check that the problems lack":   {"check-fails\tscript other", health.Degraded, false, true},
+		"a bonus of the other node":      {"bonus-missing\tscript chk", health.OK, false, false},
+		"a bonus of no node":             {"bonus-missing\tscript chk", health.OK, true, true},
+		"an advisory check":              {"tracker-lowers\tscript chk", health.Degraded, true, false},
+		"a check that the problems lack": {"check-fails\tscript other", health.Degraded, false, true},
 	} {
 		script := health.Problem{Kind: health.Check, Level: c.level, Claim: "VI_1", About: "script chk", Text: "script chk is down"}
 		holder := member("lb01", 60_000, script)
-		holder.Report.Ranks = c.findings != ""
 		holder.Report.Claims[0].Findings = c.findings
 		holder.Report.Claims[0].Lowered = true
 		backup := member("lb02", 0)

@@ -153,9 +153,6 @@ func conditionOnHolder(s status.Snapshot, claim status.Claim) arbiter.Condition 
 			}
 		}
 	}
-	if s.Version != version && claim.Guards == status.GuardsRunning { // a daemon of an earlier release has no such field
-		return cmp.Or(claim.Condition, arbiter.Serving)
-	}
 	return claim.Condition
 }
 

@@ -77,16 +77,10 @@ func previewReload(c *cli.Context) (control.ReloadPreview, error) {
 	if err != nil {
 		return control.ReloadPreview{}, err
 	}
-	running, err := client.Snapshot(ctx) // it tells soon if the node hangs
-	if err != nil {
+	if _, err := client.Snapshot(ctx); err != nil { // it tells soon if the node hangs
 		return control.ReloadPreview{}, err
 	}
-	preview, err := client.PreviewReload(ctx)
-	if errors.Is(err, control.ErrUnreachable) && running.Version != version {
-		err = fmt.Errorf("%w. The daemon is running a different version (%s): use `solovip node --reload` to reload without a preview",
-			err, running.Version)
-	}
-	return preview, err
+	return client.PreviewReload(ctx)
 }
 
 // loadedWarnings returns the warnings about the node's files, for a live upgrade that has just loaded them. The upgrade is complete, so a

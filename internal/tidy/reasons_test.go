@@ -12,7 +12,6 @@ import (
 
 // maySearch has the files that may search a sentence, each with its reason.
 var maySearch = map[string]string{
-	"arbiter/reason.go":             "older members send no code",
 	"checks/probe/oldtls.go":        "the errors of crypto/tls have no types",
 	"checks/probe/tls.go":           "types of PEM blocks",
 	"fencing/selftest/run_linux.go": "the output of a child process",

@@ -1,13 +1,11 @@
 package stories_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/cluster"
-	"github.com/solovip/solovip/internal/testing/release"
 )
 
 // expectAnswer types a command, and checks its exit code and parts of what it prints. No command may print the password hunter2.
@@ -102,26 +100,4 @@ func TestReloadCommand(t *testing.T) {
 	if s, _ := c.N1.Status(); s.EditedFile != "" {
 		t.Errorf("after the reload %s still counts as edited", s.EditedFile)
 	}
-}
-
-// TestOrdersWhileMixed: the holder runs 0.4.0, which knows no calls of other members.
-func TestOrdersWhileMixed(t *testing.T) {
-	t.Parallel()
-	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeQuorum})
-	all, err := release.All()
-	if err != nil {
-		t.Fatal(err)
-	}
-	i := slices.IndexFunc(all, func(r release.Release) bool { return r.Short() == "a833e621" })
-	c.N1.Program, err = all[i].Binary(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.Start()
-	expectAnswer(t, c.N2, "handover --to n2 --yes", 1, "n1 runs an earlier release", "On n1, run: solovip handover VI_1 --to n2")
-	expectAnswer(t, c.N2, "handover --to n1", 0, "n1 already holds VI_1")
-	expectAnswer(t, c.N2, "reload", 0, "NOT COMPARED: n1 runs an earlier release")
-	expectAnswer(t, c.N1, "reload", 1, "solovip node --reload")
-	expectAnswer(t, c.W1, "explain", 0, "comes from the node n2", "n1 holds VI_1")
-	awaitStatusText(c, c.W1, "VI_1 n1 "+cluster.VIP)
 }

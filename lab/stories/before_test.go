@@ -1,15 +1,10 @@
 package stories_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/testing/needs"
-	"github.com/solovip/solovip/internal/testing/release"
-	"github.com/solovip/solovip/status"
 )
 
 // notingScript notes in a file whether the host has the address when it is called. Its start takes a second, and fails if there is a
@@ -91,43 +86,4 @@ solovip config check && exit 1; solovip node --reload 2>&1 | grep 'did you mean 
 	if held := strings.Count(s.node("n2").must("journalctl", "-u", "solovip"), "-> MASTER"); held != 1 || !s.node("n1").holds() || !s.mounted("n1") {
 		t.Errorf("n2 had the address %d times, want once; n1 has it: %t", held, s.node("n1").holds())
 	}
-}
-
-// TestGuardsForDataWhileMixed has two upgraded nodes beside a witness of format 2.
-func TestGuardsForDataWhileMixed(t *testing.T) {
-	t.Parallel()
-	const early = "guard slow {\n protects VI_1\n before_address\n start \"@DIR@/noting @DIR@/notes start\"\n stop \"@DIR@/noting @DIR@/notes stop\"\n}\n"
-	s := plainSite(t, arbiter.ModeLease, siteFiles(t, arbiter.ModeLease, "", "", early))
-	all, err := release.All()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.hosts["w1"].install(released(t, all[slices.IndexFunc(all, func(r release.Release) bool { return r.Format == 2 })]))
-	for _, name := range siteNodes {
-		s.plain(name).write("noting", notingScript, 0o700)
-		s.plain(name).write("notes", "", 0o600)
-		s.hosts[name].install(underTest(t))
-	}
-	notes := func(name string) string { return textOf(t, s.plain(name).path("notes")) }
-	s.await("the guard starts after the address, and the status says why", func() bool {
-		return strings.Contains(notes("n1"), "start with the address") && slices.ContainsFunc(s.snapshot("n1").Problems, func(p health.Problem) bool {
-			return p.Kind == health.Version && strings.Contains(p.Text, "while w1 runs an earlier release")
-		})
-	})
-	s.await("n2 has heard the witness, and so knows its release", func() bool {
-		return slices.ContainsFunc(s.snapshot("n2").Peers, func(p status.Peer) bool { return p.Name == "w1" && p.Heard })
-	})
-	n2 := s.plain("n2")
-	file := textOf(t, n2.path("solovip.conf"))
-	n2.write("solovip.conf", strings.Replace(file, "before_address", "stay_out", 1), 0o600)
-	if said, err := n2.solovip("node", "--reload"); err == nil || !strings.Contains(said, "while w1 runs an earlier release") {
-		t.Errorf("a reload that adds stay_out: %v: %s", err, said)
-	}
-	n2.write("solovip.conf", file, 0o600)
-	s.must("n2", "node", "--reload")
-
-	s.hosts["w1"].install(underTest(t))
-	s.awaitWell("the upgrade of the witness")
-	s.must("n1", "standby", "on", "--yes")
-	s.await("the guard starts before the address", func() bool { return strings.Contains(notes("n2"), startedBefore) })
 }

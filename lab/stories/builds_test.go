@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/internal/testing/load"
-	"github.com/solovip/solovip/internal/testing/release"
 )
 
 // The runner ends these tests before the first story, which then finds its programs built.
@@ -18,16 +17,9 @@ func TestProgramBuilds(t *testing.T) {
 	underTest(t)
 }
 
-func TestReleasesBuild(t *testing.T) {
+func TestLastReleaseBuilds(t *testing.T) {
 	t.Parallel()
 	load.Take(t, load.Build)
-	all, err := release.All()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range all {
-		released(t, r)
-	}
 	packageOf(t, newestRelease(t))
 	tooOldProgram(t)
 }

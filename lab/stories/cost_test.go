@@ -145,7 +145,7 @@ func leaseBlocks(net *bench, n1, n2 *machine) string {
 //	go test ./lab/stories -run - -bench Moves -benchtime 1x
 func BenchmarkMoves(b *testing.B) {
 	const instances = 4 * perLink
-	for _, system := range []string{"vrrp", "lease", "lease-0.5.0"} {
+	for _, system := range []string{"vrrp", "lease", "lease-released"} {
 		b.Run(system, func(b *testing.B) {
 			n1, n2, run := comparedPair(b, instances, system)
 			move := func(unit string, to *machine, cause func()) {

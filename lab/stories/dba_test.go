@@ -270,7 +270,7 @@ func TestPostgreSQLOfARelease(t *testing.T) {
 	s.handOver()
 	s.awaitReady()
 
-	way := commandsOf(t, "../../changes/old-releases.md", "A PostgreSQL pair from 0.3.0", len(siteNodes))
+	way := commandsOf(t, "../../docs/reference/releases.md", "A PostgreSQL pair from 0.3.0", len(siteNodes))
 	s.fails("the way to the package's sample", s.primary, func() {
 		s.agrees(s.standby(), way[0])
 		s.agrees(s.primary, way[1])

@@ -40,7 +40,7 @@ var notTyped = []string{
 
 	"mkdir -p /srv/solovip ", "install -m 644 solovip-key.asc ", "echo 'deb ", // the tests of the apt repository type them
 
-	"dpkg --force-confold ", "rpm -U --oldpackage ", // TestPackageKeepsTheConfiguration types them
+	"dpkg -i solovip_VERSION_", "rpm -U --oldpackage ", // TestPackageKeepsTheConfiguration types them
 }
 
 // command finds a line of a block of code that is a command, unlike configuration or output. Examples that have a prompt are

@@ -275,8 +275,8 @@ func (f hiddenFault) checkFailover(c *cluster.Cluster) {
 // to that backup, also if it runs the newest release.
 func TestImpairedHolderYieldsToASpoiledBackup(t *testing.T) {
 	t.Parallel()
-	for name, holder := range map[string]func(*testing.T) program{
-		"the same release":   func(t *testing.T) program { t.Helper(); return underTest(t) },
+	for name, holder := range map[string]func(testing.TB) program{
+		"the same release":   underTest,
 		"the newest release": newestRelease,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -246,9 +246,9 @@ func TestHistoryOnThePage(t *testing.T) {
 	}
 }
 
-func TestHistoryBesideAnEarlierRelease(t *testing.T) {
+func TestHistoryBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
-	older := lastWithoutRanking(t)
+	older := newestRelease(t).path
 	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeLease, Blocks: weightedCheck(-60), Instance: tracksWeb})
 	c.N2.Program = older
 	c.Start()

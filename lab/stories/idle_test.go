@@ -26,7 +26,7 @@ func BenchmarkIdle(b *testing.B) {
 	this := underTest(b).path
 	sites := []*idleSite{
 		startIdleKeepalived(b),
-		startIdleCluster(b, "0.4.0", lastWithoutRanking(b), arbiter.ModeLease, ""),
+		startIdleCluster(b, "released", newestRelease(b).path, arbiter.ModeLease, ""),
 		startIdleCluster(b, "lease", this, arbiter.ModeLease, ""),
 		startIdleCluster(b, "fast", this, arbiter.ModeLease, "timing fast"),
 		startIdleCluster(b, "quorum", this, arbiter.ModeQuorum, ""),

@@ -28,7 +28,7 @@ func TestHolderThatSendsFromTheVIPJoins(t *testing.T) {
 	s.await("keepalived on n1 sends from the VIP", func() bool {
 		return strings.Contains(s.shell("n1", "ip route get fd96::13"), "src "+vip) && !s.node("n2").holds()
 	})
-	s.copyTo("w1", releaseNumbered(t, "0.7.0").path, "/usr/bin/solovip")
+	s.copyTo("w1", newestRelease(t).path, "/usr/bin/solovip")
 
 	said, err := s.node("n1").solovip("join", "--yes", tokenIn(s.must("w1", "init", "n1=fd96::21", "n2=fd96::12")))
 	if err == nil || !strings.Contains(said, "member replace NAME NAME fd96::11") {

@@ -9,7 +9,6 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/testing/cluster"
-	"github.com/solovip/solovip/status"
 )
 
 // dropPackets has a host lose a share of the packets that it receives.
@@ -44,24 +43,6 @@ func TestLossyPortIsNamedAndGetsNoFailback(t *testing.T) {
 	}
 	c.N2.PowerOff()
 	c.AwaitHolder(c.N1)
-}
-
-// The witness runs a release that measures no loss. It has to go on working with the numbered packets, and nobody can be named.
-func TestLossBesideAnOlderWitness(t *testing.T) {
-	t.Parallel()
-	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeQuorum})
-	c.W1.Program = releaseNumbered(t, "0.7.0").path
-	c.Start()
-	dropPackets(c.N1, 15)
-	c.Await("n1 counts the gaps in n2's packets", func() bool {
-		is, _ := c.N1.Status()
-		return slices.ContainsFunc(is.Peers, func(p status.Peer) bool { return p.Name == "n2" && p.Packets.Gaps >= 5 })
-	})
-	if blamed := slices.Concat(blamedPorts(c.N1), blamedPorts(c.N2)); len(blamed) > 0 {
-		t.Errorf("with two measuring members, the ports of %v are blamed", blamed)
-	}
-	c.N1.PowerOff()
-	c.AwaitHolder(c.N2)
 }
 
 func TestRestartsNameNoLossyPort(t *testing.T) {

@@ -5,11 +5,9 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/cluster"
-	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 
@@ -75,95 +73,10 @@ func TestCheckFailsWithoutAdverts(t *testing.T) {
 	})
 }
 
-// lastWithoutRanking returns the program of the last release that has rules of its own for each move.
-func lastWithoutRanking(tb testing.TB) string {
-	tb.Helper()
-	return releaseNumbered(tb, "0.4.0").path
-}
-
-// mixedPair is a cluster in which one node ranks, and the other one does not.
-type mixedPair struct {
-	*cluster.Cluster
-	t      *testing.T
-	client *cluster.Visitor
-}
-
-func startMixedPair(t *testing.T, older string) mixedPair {
-	t.Helper()
-	const route = "virtual_routes {\n198.51.100.0/24 dev uplink no_track\n}\n"
-	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeLease, Blocks: weightedCheck(-60), Instance: tracksWeb + route})
-	for _, node := range c.Nodes() {
-		node.Shell("ip link add uplink up type veth peer name far; ip link set far up")
-		if node.Name == older {
-			node.Program = lastWithoutRanking(t)
-		}
-	}
-	c.Start()
-	return mixedPair{Cluster: c, t: t, client: c.Client.Visit(cluster.VIP, c.Nodes()...)}
-}
-
-// restsOn waits until the node serves. It then has to go on for longer than an unfit holder or a preempting node waits.
-func (p mixedPair) restsOn(node *cluster.Host, when string) {
-	p.t.Helper()
-	p.Await(node.Name+" serves when "+when, func() bool { return p.client.ServedBy(node) })
-	since := p.client.Since()
-	p.Never(8*time.Second, "the VIP leaves "+node.Name+" when "+when, func() bool { return !p.client.Since().Equal(since) })
-}
-
-func (p mixedPair) checkFails() {
-	p.N1.Shell("touch ill")
-	p.restsOn(p.N2, "the check fails on n1")
-	p.N2.Shell("touch ill")
-	p.restsOn(p.N1, "the check fails on both")
-}
-
-func (p mixedPair) routeIsMissing() {
-	p.N1.Shell("ip link set uplink down")
-	p.restsOn(p.N2, "n1 lacks the route")
-	p.N2.Shell("touch ill")
-	p.restsOn(p.N1, "n1 lacks the route, and the check fails on n2")
-	p.N2.Shell("ip link set uplink down; rm ill")
-	p.restsOn(p.N1, "both lack the route")
-}
-
-// advertsAreDropped shows that the VIP ends on the node that ranks, because only that one preempts without adverts.
-func (p mixedPair) advertsAreDropped() {
-	ranks := p.N1
-	if p.N1.Program != "" {
-		ranks = p.N2
-	}
-	allow := dropAdverts(p.t, p.Cluster)
-	p.restsOn(p.N1, "adverts are dropped")
-	p.N1.Shell("touch ill")
-	p.restsOn(ranks, "the check fails on n1")
-	p.N1.Shell("rm ill")
-	p.restsOn(ranks, "the check passes again")
-	allow()
-	p.AwaitHolder(p.N1)
-}
-
-// TestVIPRestsWhileMixed shows that the rules of two releases do not hand a VIP back and forth, whichever node is preferred.
-func TestVIPRestsWhileMixed(t *testing.T) {
-	t.Parallel()
-	stories := map[string]func(mixedPair){
-		"check":   mixedPair.checkFails,
-		"route":   mixedPair.routeIsMissing,
-		"adverts": mixedPair.advertsAreDropped,
-	}
-	for name, story := range stories {
-		for _, older := range load.Variants("n1", "n2") {
-			t.Run(name+"-older-"+older, func(t *testing.T) {
-				t.Parallel()
-				story(startMixedPair(t, older))
-			})
-		}
-	}
-}
-
-// TestCommonChecksOutlastADowngrade lets a release that does not know them open and rewrite the stored checks. They count afterwards.
+// TestCommonChecksOutlastADowngrade lets the last release open and rewrite the stored checks. They count afterwards.
 func TestCommonChecksOutlastADowngrade(t *testing.T) {
 	t.Parallel()
-	older := lastWithoutRanking(t)
+	older := newestRelease(t).path
 	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeLease, Blocks: weightedCheck(60), Instance: tracksWeb})
 	c.Start()
 	c.Await("n1 has stored that the check passes on both", func() bool {

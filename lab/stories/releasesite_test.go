@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -68,32 +67,13 @@ func released(tb testing.TB, r release.Release) program {
 	return program{path, &r}
 }
 
-// firstOfFormat returns the oldest release of a format.
-func firstOfFormat(t *testing.T, format int) program {
-	t.Helper()
-	all, err := release.All()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return released(t, all[slices.IndexFunc(all, func(r release.Release) bool { return r.Format == format })])
-}
-
-func releaseNumbered(tb testing.TB, number string) program {
+func newestRelease(tb testing.TB) program {
 	tb.Helper()
-	all, err := release.All()
+	r, err := release.Newest()
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return released(tb, all[slices.IndexFunc(all, func(r release.Release) bool { return r.Number == number })])
-}
-
-func newestRelease(t *testing.T) program {
-	t.Helper()
-	r, err := release.Newest()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return released(t, r)
+	return released(tb, r)
 }
 
 func (p program) String() string {

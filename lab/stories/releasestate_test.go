@@ -11,7 +11,6 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/release"
-	"github.com/solovip/solovip/status"
 )
 
 var freeze = flag.Bool("freeze", false, "let each release without frozen state in testdata/releases write it")
@@ -122,48 +121,6 @@ func (s *mixedSite) opensFrozenState(r release.Release, next program) {
 			t.Errorf("%s has lost something", name)
 		}
 	}
-}
-
-// TestFromFormat1 upgrades a running cluster of the release whose mesh is not spoken any more. An upgraded node says so, and takes no
-// operator's word against the live holder. When that stops, the node takes over by itself. Back with its old program, the former holder
-// gets nothing.
-func TestFromFormat1(t *testing.T) {
-	t.Parallel()
-	old, next := firstOfFormat(t, 1), underTest(t)
-	s := plainSite(t, arbiter.ModeLease, siteFiles(t, arbiter.ModeLease, ".example.com", "", ""))
-	for _, h := range s.hosts {
-		h.install(old)
-	}
-	s.awaitHolder("n1")
-	s.watch()
-	s.hosts["w1"].install(next)
-	s.await("n2 has the restarted witness", func() bool { w := s.snapshot("n2").Witness; return w != nil && w.AnsweredMS < 500 && w.Condition == "" })
-	s.hosts["n2"].install(next)
-	s.await("n2 and w1 say that n1 is too old, and nothing else about it", func() bool {
-		problems := s.snapshot("n2").Problems
-		p, named := status.OtherRelease(problems)
-		witness, _ := s.hosts["w1"].solovip("status", "--json") // the exit code is the verdict
-		return named && p.Member == "n1" && len(problems) == 1 && strings.Contains(witness, "n1 runs a release of solovip that is too old")
-	})
-	for _, word := range [][]string{{"trust-witness", "--yes"}, {"take", "VI_1", "--yes"}} {
-		if out, err := s.hosts["n2"].solovip(word...); err == nil {
-			t.Errorf("%v is accepted: %s", word, out)
-		}
-	}
-	s.web.most(t, "while n1 holds by the old program", handoverGap)
-
-	n1 := s.plain("n1")
-	n1.stop()
-	s.awaitHolder("n2")
-	s.web.most(t, "n1 has stopped", failoverGap)
-
-	mend := s.cut("n2") // it lets go, and n1 hears no adverts that would keep it from asking the witness
-	n1.install(old)
-	s.await("n1 is locked out", func() bool { return strings.Contains(textOf(t, n1.path("log")), "upgrade solovip here") })
-	s.b.never(failoverGap, "n1 holds by the records that were migrated", n1.holds)
-	mend()
-	n1.install(next)
-	s.awaitHolder("n1")
 }
 
 // TestStateOfANewerRelease: a node and a witness refuse to start, say why, and leave the file as it is.

@@ -2,13 +2,11 @@ package stories_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/cluster"
-	"github.com/solovip/solovip/internal/testing/release"
 )
 
 // Each node holds a VIP. A VIP, a check and a guard are added, each by one command, and nothing moves.
@@ -74,30 +72,4 @@ func TestReloadAll(t *testing.T) {
 
 	c.N2.PowerOff()
 	expectAnswer(t, c.N1, "reload --all", 1, "n2 does not answer", "`solovip reload` on each node")
-}
-
-// The backup runs 0.5.0, which neither names its checks nor knows `reload --all`.
-func TestChecksAndReloadWhileMixed(t *testing.T) {
-	t.Parallel()
-	c := cluster.New(t, cluster.Config{Mode: arbiter.ModeLease, Blocks: "guard web {\nhealth http://127.0.0.1/ try_vip\n}\n"})
-	all, err := release.All()
-	if err != nil {
-		t.Fatal(err)
-	}
-	i := slices.IndexFunc(all, func(r release.Release) bool { return r.Short() == "c7155a74" })
-	c.N2.Program, err = all[i].Binary(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, node := range c.Nodes() {
-		checkedNginx.restart(c, node, checkedNginx.well)
-	}
-	c.Start()
-	awaitCheckLine(c, "answers at "+cluster.VIP+":80 (tested from n2, ")
-	expectAnswer(t, c.N1, "reload --all", 1, "its release does not know", "`solovip reload` on each node")
-	killChecked(c, c.N1)
-	c.AwaitHolder(c.N2)
-	checkedNginx.restart(c, c.N1, checkedNginx.well)
-	c.AwaitHolder(c.N1)
-	c.AwaitReady()
 }

@@ -14,16 +14,16 @@ import (
 // fencedLine is in the log once for each fencing.
 const fencedLine = "fenced: this node stays out"
 
-// comparedPair is manyPair for a system such as "lease-0.5.0". run starts a node with its priority.
+// comparedPair is manyPair for a system such as "lease-released". run starts a node with its priority.
 func comparedPair(b *testing.B, instances int, system string) (n1, n2 *machine, run func(m *machine, priority int)) {
 	b.Helper()
-	mode, number, released := strings.Cut(system, "-")
+	mode, released := strings.CutSuffix(system, "-released")
 	n1, n2, start, extra := manyPair(b, instances, mode)
 	if _, err := binary(); err != nil { // it is built before anything is timed
 		b.Fatal(err)
 	}
 	if released {
-		n1.program = releaseNumbered(b, number).path
+		n1.program = newestRelease(b).path
 		n2.program = n1.program
 	}
 	return n1, n2, func(m *machine, priority int) {
@@ -80,7 +80,7 @@ func watchArrivals(b *testing.B, from, to *machine, instances int) (mostOff int)
 //	go test ./lab/stories -run - -bench Starved -benchtime 1x
 func BenchmarkStarved(b *testing.B) {
 	const instances, percent = 250, 7
-	for _, system := range []string{"lease", "lease-0.5.0", "keepalived"} {
+	for _, system := range []string{"lease", "lease-released", "keepalived"} {
 		begin := func(b *testing.B, priority int, startsFor time.Duration) (holder, other *machine) {
 			b.Helper()
 			other, holder, run := comparedPair(b, instances, system)
@@ -115,7 +115,7 @@ func BenchmarkSlowVoter(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	for name, program := range map[string]string{"quorum": present, "quorum-0.5.0": releaseNumbered(b, "0.5.0").path} {
+	for name, program := range map[string]string{"quorum": present, "quorum-released": newestRelease(b).path} {
 		b.Run(name, func(b *testing.B) {
 			n1, n2, _, _ := manyPair(b, instances, "quorum")
 			w1 := n1.b.machine("w1", 13)

@@ -1,15 +1,11 @@
 package stories_test
 
 import (
-	"errors"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/solovip/solovip/internal/testing/needs"
-	"github.com/solovip/solovip/internal/testing/release"
 )
 
 // Conditions about the unit keepalived.service, for a shell.
@@ -104,33 +100,6 @@ func TestPackageSwapLasts(t *testing.T) {
 		h.write("/etc/systemd/system/keepalived.service", "[Service]\nExecStart=/usr/sbin/keepalived -n --config-id own\n[Install]\nWantedBy=multi-user.target\n")
 		h.sh("systemctl reenable keepalived; " + i.installs("1.1.0"))
 		h.await(runsSolovip + " && grep -q config-id /proc/" + unitMain + "/cmdline && " + hasSwapAddress)
-		h.goesBack(i)
-	})
-}
-
-// TestUpgradeOfTheSwap: the package solovip-keepalived of release 0.3.0 took the place of keepalived's, which the upgrade brings back.
-func TestUpgradeOfTheSwap(t *testing.T) {
-	t.Parallel()
-	source, err := release.Release{Commit: "905f750c9b41f9bad845761c2d3714b6598283a7"}.Source(t.Context())
-	if errors.Is(err, release.ErrNoHistory) {
-		t.Skip(err)
-	}
-	nfpm, absErr := filepath.Abs("../../bin/nfpm") // `make package` installs it
-	if err := errors.Join(err, absErr); err != nil {
-		t.Fatal(err)
-	}
-	eachInstaller(t, func(t *testing.T, i installer, h platformHost) {
-		former := "/srv/0.3.0-keepalived" + i.kind
-		pack := exec.CommandContext(t.Context(), nfpm, "package", "-f", "deploy/package/keepalived/nfpm.yaml", "-t", operator{systemd: h.systemd}.file(former))
-		pack.Dir, pack.Env = source, []string{"VERSION=0.3.0"}
-		if out, err := pack.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		h.sh(strings.Join([]string{i.command, "install", i.replacing, "/srv/1.0.0" + i.kind, former, "; systemctl enable --now keepalived"}, " "))
-		h.await(runsSolovip)
-		h.undisturbed(i.installs("1.1.0"))
-		h.sh("systemctl is-enabled keepalived; systemctl restart keepalived")
-		h.undisturbed(i.command + " install keepalived")
 		h.goesBack(i)
 	})
 }

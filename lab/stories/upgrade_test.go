@@ -4,15 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/format"
 	"github.com/solovip/solovip/internal/testing/load"
-	"github.com/solovip/solovip/status"
 )
 
 // eachOrder runs a story for one order in which three hosts can be upgraded, and in a search for each.
@@ -38,7 +35,7 @@ func (s *mixedSite) begin(p program) {
 	s.watch()
 }
 
-// startPause is what the manual asks for between two hosts: members of format 2 do not say that one has just started.
+// startPause is how long the client is watched after each host has changed.
 const startPause = 5 * time.Second
 
 // change brings one host to another program. The client must not wait for longer than at a handover.
@@ -51,21 +48,11 @@ func (s *mixedSite) change(name string, p program) {
 	s.web.most(s.t, what, handoverGap)
 }
 
-// thereAndBack upgrades the hosts in the order, and takes them back in the same one. Meanwhile an upgraded node names those that lag.
+// thereAndBack upgrades the hosts in the order, and takes them back in the same one.
 func (s *mixedSite) thereAndBack(order []string, old, next program) {
 	s.t.Helper()
-	for i, name := range order {
+	for _, name := range order {
 		s.change(name, next)
-		want := status.Formats{InUse: format.Current, Newest: format.Current}
-		if was := format.Version(old.release.Format); was < format.Current && i+1 < len(order) {
-			want.InUse, want.Lagging = was, slices.Sorted(slices.Values(order[i+1:]))
-		}
-		for _, upgraded := range slices.DeleteFunc(slices.Clone(order[:i+1]), func(name string) bool { return name == "w1" }) {
-			s.await(fmt.Sprintf("%s says %+v", upgraded, want), func() bool {
-				got := s.snapshot(upgraded).Formats
-				return got.InUse == want.InUse && slices.Equal(got.Lagging, want.Lagging)
-			})
-		}
 	}
 	for _, name := range order {
 		s.change(name, old)
@@ -75,24 +62,7 @@ func (s *mixedSite) thereAndBack(order []string, old, next program) {
 // TestUpgradeByRestart goes from the newest release to the program under test one host at a time, and back.
 func TestUpgradeByRestart(t *testing.T) {
 	t.Parallel()
-	upgradeByRestart(t, newestRelease(t))
-}
-
-// TestUpgradeFromFormat2 does the same from a release whose members lag in the format.
-func TestUpgradeFromFormat2(t *testing.T) {
-	t.Parallel()
-	upgradeByRestart(t, firstOfFormat(t, 2))
-}
-
-// TestUpgradeFromFormat3 does the same from the first release of that format, which knows no parting vote.
-func TestUpgradeFromFormat3(t *testing.T) {
-	t.Parallel()
-	upgradeByRestart(t, firstOfFormat(t, 3))
-}
-
-func upgradeByRestart(t *testing.T, old program) {
-	t.Helper()
-	next := underTest(t)
+	old, next := newestRelease(t), underTest(t)
 	eachOrder(t, func(t *testing.T, mode arbiter.Mode, order []string) {
 		s := plainSite(t, mode, siteFiles(t, mode, "", "", ""))
 		s.begin(old)
@@ -142,13 +112,12 @@ func (h packageHost) install(p program) {
 	h.b.t.Helper()
 	_, missing := h.in("test", "-e", "/usr/bin/solovip")
 	command := "dpkg --force-unsafe-io -i /srv/1.1.0.deb"
-	if p.release != nil { // with the flag that the manual gives for going back
-		command = "dpkg --force-confold --force-unsafe-io -i /srv/release.deb"
+	if p.release != nil {
+		command = "dpkg --force-unsafe-io -i /srv/release.deb"
 	}
 	h.giveCPUWeight()
 	said := h.must(strings.Fields(command)...)
-	// The scripts of earlier releases use the last two phrases.
-	for _, failure := range []string{"previous version", "failed to start", "former version", "does not start"} {
+	for _, failure := range []string{"previous version", "failed to start"} {
 		if strings.Contains(said, failure) {
 			h.b.t.Errorf("%s:\n%s", command, said)
 		}

@@ -8,15 +8,14 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
-	"github.com/solovip/solovip/status"
 )
 
-// TestUpgradeWhileTheWitnessIsAway: the holder lives by the vote of the backup, whichever of them runs release 0.4.0.
-// A live upgrade of the holder keeps its VIPs in both directions, also one with preferred_lft, which 0.4.0 ignores.
+// The holder lives by the vote of the backup. A live upgrade of the holder keeps its VIPs in both directions, including one with
+// preferred_lft. The backup can be upgraded only once the witness is back.
 func TestUpgradeWhileTheWitnessIsAway(t *testing.T) {
 	t.Parallel()
 	load.Take(t, load.Exclusive)
-	old := releaseNumbered(t, "0.4.0")
+	old := newestRelease(t)
 	next := underTest(t)
 	eachMode(t, func(t *testing.T, mode arbiter.Mode) {
 		c := cluster.New(t, cluster.Config{Mode: mode, Blocks: "fencing {\nclear_after 1\n}\n", Instance: preferredVIP})
@@ -26,18 +25,10 @@ func TestUpgradeWhileTheWitnessIsAway(t *testing.T) {
 		}
 		change := func(node *cluster.Host, p program) {
 			t.Helper()
-			before, _ := c.N1.Status()
 			install(node, p)
 			said := node.Must("node", "--take-over")
 			if strings.Contains(said, "this node lost") {
 				t.Errorf("%s changes to %v: %s", node.Name, p, said)
-			}
-			if mode == arbiter.ModeQuorum && node == c.N2 { // S7: a voter abstains after its start, and here the majority needs it
-				c.Await("n1 holds again", func() bool {
-					now, _ := c.N1.Status()
-					held := claimIn(now, "VI_1")
-					return held.Phase == status.Held && held.Token > claimIn(before, "VI_1").Token
-				})
 			}
 			c.Never(4*time.Second, node.Name+" runs "+p.String()+", and the VIP is off", func() bool { return !c.N1.Has(cluster.VIP) })
 		}
@@ -49,8 +40,8 @@ func TestUpgradeWhileTheWitnessIsAway(t *testing.T) {
 		c.Never(4*time.Second, "the VIP is off without the witness", func() bool { return !c.N1.Has(cluster.VIP) })
 		change(c.N1, next)
 		change(c.N1, old)
-		change(c.N2, next)
 		change(c.N1, next)
+		install(c.N2, next)
 		c.Await("n2 knows that it is needed", func() bool { return c.N2.Solovip("ok-to-stop").Code != 0 })
 		if answer := c.N2.Solovip("node", "--take-over"); !strings.Contains(answer.Text, "n1 needs this node's vote") {
 			t.Errorf("the upgrade of the last voter is not refused: %s", answer.Text)

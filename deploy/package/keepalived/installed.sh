@@ -1,7 +1,6 @@
 #!/bin/sh
 # After the files of the package are in place. The arguments are as for ../installed.sh.
 set -e
-rm -f /run/systemd/system/keepalived.service.d/solovip-upgrade.conf
 case "$1" in
 configure) upgrade=$2 ;;
 [0-9]*) if [ "$1" -gt 1 ]; then upgrade=yes; fi ;;

@@ -6,18 +6,10 @@ remove | abort-install)
     dpkg-divert --package solovip-keepalived --rename --divert /usr/sbin/keepalived.distrib --remove /usr/sbin/keepalived
     ;;
 0) ;; # rpm.spec has put the program back
-upgrade | abort-upgrade) # $2 is the version that stays. Release 0.3.0 knows of no diversion
-    if dpkg --compare-versions "$2" lt '0.4.0~'; then
-        dpkg-divert --package solovip-keepalived --no-rename --divert /usr/sbin/keepalived.distrib --remove /usr/sbin/keepalived
-        rm -f /run/systemd/system/keepalived.service.d/solovip-upgrade.conf
-    fi
-    exit 0
-    ;;
 *) exit 0 ;;
 esac
 mask=/etc/systemd/system/keepalived.service.d/00-stand-in.conf
 [ ! -L $mask ] || rm $mask
-rm -f /run/systemd/system/keepalived.service.d/solovip-upgrade.conf
 [ "$1" != abort-install ] && [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload
 

@@ -37,17 +37,8 @@ install -D -m 644 %{_sourcedir}/LICENSE %{buildroot}/usr/share/doc/solovip-keepa
 %{dropins}/*
 /usr/share/doc/solovip-keepalived
 
-%pretrans -p <lua>
--- Release 0.3.0 took the place of keepalived's package. When that comes back, its script presets the unit, which disables it.
-if posix.readlink("/etc/systemd/system/multi-user.target.wants/keepalived.service") then
-  posix.mkdir("/run/solovip-keepalived.enabled")
-end
-
 %post
 %{divert}
-if rmdir /run/solovip-keepalived.enabled 2>/dev/null; then
-    systemctl --quiet --no-reload enable keepalived.service
-fi
 # The script of solovip's package has left the node alone if keepalived's program was in the place of the link just then.
 main=$(systemctl show --value -p MainPID keepalived.service 2>/dev/null)
 case $(readlink "/proc/$main/exe") in

@@ -9,7 +9,6 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/daemon/peercall"
 	"github.com/solovip/solovip/status"
 )
 
@@ -27,10 +26,6 @@ func (s *site) explain(ctx context.Context, cluster, id, claim string) (status.S
 	}
 	var failures []string
 	for _, r := range nodesWith(heard, claim) {
-		if !c.voter.heard.canCall(r.Node) {
-			failures = append(failures, r.Node+" "+peercall.ErrOldRelease.Error())
-			continue
-		}
 		part, err := c.voter.calls.Explain(ctx, r.Node, claim)
 		if err == nil {
 			part.Judgement, part.Failover = diagnose.Survey(heard)
@@ -60,11 +55,6 @@ func (s *site) clusterCalled(name, id string) (*cluster, error) {
 	}
 	return found[0], nil
 }
-
-// takesCalls reports whether the witness may send a remote call through the mesh (see package peercall) to the member that has sent this
-// report. Nodes of release 0.4.0 or earlier do not expect calls from a witness. They are recognised by their reports, in which the field
-// Ranks is never set.
-func takesCalls(r arbiter.Report) bool { return r.Ranks }
 
 // nodesWith returns the reports of the reachable nodes on which the claim is configured, with the holder first.
 func nodesWith(all []status.Heard, claim string) (nodes []arbiter.Report) {

@@ -41,37 +41,18 @@ func (r *reports) noteRelease(now time.Time, name string, mismatch status.Mismat
 type heardReport struct {
 	report arbiter.Report
 	at     time.Time
-	// takesCalls says that the member's release accepts remote calls from a witness. Once set, the field stays set until the member
-	// restarts. That is because a node of release 0.4.0 drops unknown fields from the reports that it relays, so a relayed report can seem
-	// to come from an older release.
-	takesCalls bool
 }
 
 func (r *reports) note(now time.Time, report arbiter.Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	before, known := r.last[report.Node]
-	sameStart := before.report.Incarnation == report.Incarnation
-	callable := takesCalls(report) || (sameStart && before.takesCalls)
-	if known && !report.Newer(before.report) {
-		// The direct copy of a report may arrive after the relayed one.
-		if sameStart {
-			before.takesCalls = callable
-			r.last[report.Node] = before
-		}
+	if before, known := r.last[report.Node]; known && !report.Newer(before.report) {
 		return
 	}
 	if r.last == nil {
 		r.last = map[string]heardReport{}
 	}
-	r.last[report.Node] = heardReport{report: report.Sorted(), at: now, takesCalls: callable}
-}
-
-// canCall reports whether a member is known to run a release that takes calls from a witness.
-func (r *reports) canCall(member string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.last[member].takesCalls
+	r.last[report.Node] = heardReport{report: report.Sorted(), at: now}
 }
 
 // of returns the latest report of each of the members.

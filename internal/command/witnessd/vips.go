@@ -50,7 +50,7 @@ func (v *vips) refresh(ctx context.Context, calls *peercall.Client, r arbiter.Re
 		known = &nodeVIPs{}
 		v.byNode[r.Node] = known
 	}
-	if !takesCalls(r) || known.asking || known.of == layoutOf(r) {
+	if known.asking || known.of == layoutOf(r) {
 		return
 	}
 	known.asking = true

@@ -173,7 +173,7 @@ var (
 	}
 	ServiceNotUpgraded = Row{
 		health.Version, health.Degraded,
-		"this node's guards cannot use before_address, roles or stay_out while {1} runs an earlier release",
+		"this node's guards cannot use roles or stay_out while {1} runs an earlier release",
 		"install this release on {1}",
 	}
 	VIPFailedBefore = Row{

@@ -47,7 +47,7 @@ type VIPCheck string
 
 // The values of VIPCheck.
 const (
-	UndecidedVIPCheck VIPCheck = "" // no node runs yet, or the inviting host is of an earlier release
+	UndecidedVIPCheck VIPCheck = "" // no node runs yet
 	WithVIPCheck      VIPCheck = "on"
 	WithoutVIPCheck   VIPCheck = "off"
 )

@@ -46,7 +46,7 @@ const nameSeparator = ","
 
 // withFurtherNames prepares the first finding of a code for a report, which has room for only one finding per code. If the finding is
 // about a tracker, the names of the other failing trackers go into its last subject, so that peers can still compare trackers by name.
-// No message shows that subject, and older releases ignore it.
+// No message shows that subject.
 func withFurtherNames(first Finding, all []Finding) Finding {
 	// Lowers marks the codes that are about a tracker.
 	if !first.Code.row().Lowers {

@@ -44,8 +44,6 @@ type Node struct {
 	Willing     bool // the node is reachable and not barred, although it may still be between two VRRP states
 	Unreachable bool // the node's reports have stopped without an announced shutdown
 	Preempts    bool // the node asks a holder of lower priority for the claim; assumed unless its report says nopreempt
-	Older       bool // the node runs an older release that reports no findings
-	Untold      bool // that release is so old that it does not report missing addresses either
 }
 
 // Judge returns how well a member would serve the claim. A member that has stopped, is unreachable or lacks the claim is barred.
@@ -75,21 +73,14 @@ func JudgeClaim(m Member, reported arbiter.ClaimReport) Node {
 		Priority:   reported.Priority,
 		Holds:      reported.Holds,
 		Level:      Ready,
+		Findings:   append(Decode(reported.Findings), Decode(m.Report.Findings)...),
 		Barred:     barred,
 		LastResort: reported.LastResort,
 		Willing:    barred.Code == "",
 		Preempts:   !reported.NoPreempt,
-		Older:      !m.Report.Ranks,
 
 		Checks: Results(reported.Checks),
 		VIPs:   Results(reported.VIPs),
-	}
-	// An older release sends no findings, and leaves Report.Ranks false. Its findings are derived from the other fields of its report.
-	if n.Older {
-		n.Findings = olderFindings(m.Report, reported)
-		n.Untold = !saysWhatItLacks(m.Report)
-	} else {
-		n.Findings = append(Decode(reported.Findings), Decode(m.Report.Findings)...)
 	}
 	// Some findings, such as a masked unit, only hinder a takeover, and so do not count against the node that already holds the claim.
 	if n.Holds {
@@ -157,7 +148,7 @@ func (n Node) FailedTrial() bool { return n.Has(ServiceFailed) || n.Has(VIPFaile
 // Lowered reports whether a tracker lowers the node's priority.
 func (n Node) Lowered() bool { return n.first(func(r Row) bool { return r.Lowers }).Code != "" }
 
-// Lowering returns the names of the trackers that lower the node's priority. The list may be incomplete if the node runs an older release.
+// Lowering returns the names of the trackers that lower the node's priority.
 func (n Node) Lowering() (names []string) {
 	for _, f := range n.Findings {
 		if !f.Code.row().Lowers {

@@ -156,12 +156,8 @@ func (r Ranking) Relief(holder Node, except ...string) Node {
 		// Beside returns a node without its failing health checks, if all of them are down on the other node too.
 		n = n.Beside(holder.Checks)
 		own := holder.Beside(n.Checks)
-		// Two kinds of node with an older release are skipped. One that does not report missing addresses (Untold) may have the holder's
-		// problem without saying so. One that reports no findings (Older), but whose report shows it to be Impaired or worse, would hand
-		// the claim back.
-		unsure := n.Untold || (n.Older && n.Level <= Impaired)
-		// A node whose check has just begun to fail is skipped too. It may have the holder's fault, which merely showed there first.
-		unsure = unsure || n.Has(HealthDoubted)
+		// A node whose check has just begun to fail is skipped. It may have the holder's fault, which merely showed there first.
+		unsure := n.Has(HealthDoubted)
 		// class demotes an impaired node only if some node is healthy, and n may count as healthy now that the shared failures are ignored.
 		// For example, one check is down on all nodes, and the holder also lacks a route. The claim should then move to n.
 		pair := Ranking{anyHealthy: r.anyHealthy || n.healthy()}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/internal/core/readiness"
 )
 
@@ -99,35 +98,6 @@ func TestOnlyADoubtLeavesAFailoverReady(t *testing.T) {
 		f := rank("n1", reportOf(150, ""), reportOf(140, code)).Without("n1").Failover()
 		if f.Taker.Name != "n2" || (f.Why == "") != (code == readiness.BonusMissing || code == readiness.HealthDoubted) {
 			t.Errorf("%s: %s takes over, and fails because %q", code, f.Taker.Name, f.Why)
-		}
-	}
-}
-
-func TestAnOlderRelease(t *testing.T) {
-	lowered := func(level health.Verdict) func(*arbiter.Report) {
-		return func(r *arbiter.Report) {
-			r.Claims[0].Lowered = true
-			r.Problems = []health.Problem{{Kind: health.Check, Level: level}}
-		}
-	}
-	for name, c := range map[string]struct {
-		says    func(*arbiter.Report)
-		level   readiness.Level
-		offered bool // by a holder with a dead port
-	}{
-		"nothing":                        {func(*arbiter.Report) {}, readiness.Ready, true},
-		"a negative weight":              {lowered(health.Degraded), readiness.Weak, true},
-		"a positive weight":              {lowered(health.OK), readiness.Doubtful, true},
-		"a missing route":                {func(r *arbiter.Report) { r.Claims[0].Lacks = true }, readiness.Impaired, false},
-		"a failed rehearsal":             {func(r *arbiter.Report) { r.Rehearsal.Failed = "masked" }, readiness.Impaired, false},
-		"failing services":               {func(r *arbiter.Report) { r.Claims[0].Services = arbiter.Failing }, readiness.Broken, false},
-		"it would not say what it lacks": {func(r *arbiter.Report) { r.Format = 0 }, readiness.Ready, false},
-	} {
-		older := arbiter.Report{Format: 3, Claims: reportOf(140, "").Claims}
-		c.says(&older)
-		r := rank("n1", reportOf(150, readiness.DeadLink), older)
-		if level, to := r.Of("n2").Level, r.Relief(r.Holder()).Name; level != c.level || (to != "") != c.offered {
-			t.Errorf("%s: level %d, and the holder offers the claim to %q", name, level, to)
 		}
 	}
 }

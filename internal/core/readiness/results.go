@@ -148,12 +148,9 @@ func (r Results) NotPassing() []string { return append(r.Marked(Down), r.Marked(
 func (r Ranking) NextToTry(holder Node, silent string, usedToAnswer bool) Node {
 	answeredThere := func(n Node) bool { return n.VIPs.Of(silent) == Passes }
 	deservesTry := func(n Node) bool {
-		// A member of an older release drops the field VIPs when it relays a report. The finding VIPFailed then still says that some VIP
-		// was silent on n, but not which one, so it may have been this one.
-		markIsLost := n.VIPs == "" && n.Has(VIPFailed)
 		// If this VIP was silent when n last held the claim, another try would only send the claim in circles. If a different VIP was
 		// silent on n and is not silent on the holder, a move would trade one outage for another.
-		wasSilent := n.VIPs.Of(silent) == Down || n.VIPs.failsAlone(holder.VIPs) || markIsLost
+		wasSilent := n.VIPs.Of(silent) == Down || n.VIPs.failsAlone(holder.VIPs)
 		// A node at the level Impaired or below may not serve all clients, and HealthDoubted means that a check has just begun to fail.
 		sound := n.Beside(holder.Checks).Level > Impaired && !n.Has(HealthDoubted)
 		// CheckFails means that a tracked script or process fails. It counts against n only if the holder has no such failure.

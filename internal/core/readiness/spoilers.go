@@ -88,7 +88,7 @@ func firstSpoiler(r *arbiter.Report, matches func(arbiter.Spoiler) bool) string 
 	return ""
 }
 
-// hasProblem looks at the report's problems too, because an older release reports no spoilers.
+// hasProblem looks at the report's problems too, because a report has room for only a few spoilers.
 func hasProblem(r *arbiter.Report, why string) bool {
 	return slices.ContainsFunc(r.Spoilers, func(s arbiter.Spoiler) bool { return s.Why == why }) ||
 		slices.ContainsFunc(r.Problems, func(p health.Problem) bool { return sanitize(p.Text) == why })

@@ -25,7 +25,7 @@ func TestSpoilersStaySmall(t *testing.T) {
 	}
 }
 
-func TestAnOlderHolderSharesAProblem(t *testing.T) {
+func TestHolderSharesAProblemThatIsNotAmongItsSpoilers(t *testing.T) {
 	pool := health.Problem{Text: "virtual server web cannot serve clients", Takeover: health.SpoilsUnlessShared}
 	backup := arbiter.Report{Spoilers: Spoilers([]health.Problem{pool})}
 	if why := Spoiled("VI_1", &backup, &arbiter.Report{Problems: []health.Problem{{Text: pool.Text}}}); why != "" {

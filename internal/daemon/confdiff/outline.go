@@ -28,10 +28,8 @@ type Instance struct {
 	VIPs     []netip.Addr `json:"vips,omitempty"`
 	Services []string     `json:"services,omitempty"` // the guarded services of the instance's claim, sorted
 	// ServicesInOrder has the same names as Services, but in the order of the configuration, which shows which names belong to one service.
-	// It is nil if the node runs an earlier release that does not send it.
 	ServicesInOrder []string `json:"services_in_order,omitempty"`
-	// Checks names the guards of the instance's claim that have a health line. It is nil if the node runs an earlier release that does not
-	// send it.
+	// Checks names the guards of the instance's claim that have a health line.
 	Checks []string `json:"checks,omitzero"`
 }
 
@@ -141,12 +139,6 @@ func (in Instance) differences(theirs Instance) (lines []string) {
 }
 
 func (in Instance) missingServices(theirs Instance) (lines []string) {
-	if theirs.ServicesInOrder == nil { // an earlier release, or a node without guarded services
-		if slices.Equal(in.Services, theirs.Services) {
-			return nil
-		}
-		theirs.ServicesInOrder = theirs.Services
-	}
 	for _, name := range diagnose.MissingServices(in.ServicesInOrder, theirs.Services) {
 		lines = append(lines, "is missing the guarded service "+name)
 	}
@@ -157,9 +149,6 @@ func (in Instance) missingServices(theirs Instance) (lines []string) {
 }
 
 func (in Instance) missingChecks(theirs Instance) (lines []string) {
-	if in.Checks == nil || theirs.Checks == nil {
-		return nil
-	}
 	for _, name := range in.Checks {
 		if !slices.Contains(theirs.Checks, name) {
 			lines = append(lines, "is missing the check of guard "+name)

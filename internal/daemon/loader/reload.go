@@ -132,7 +132,7 @@ func (l *Loader) Finish(r latest.Result[Configuration], err error, running *node
 // hindrance returns an error if the running node cannot switch to a configuration now, although it has passed Verify.
 func (l *Loader) hindrance(c Configuration, running *node.Node) error {
 	old := l.claims.Settings().Config
-	return cmp.Or(c.newUnusableHealth(old), c.newMisfitAgent(old), l.endsPause(c.Next, running), l.tooEarly(c.Next, running))
+	return cmp.Or(c.newUnusableHealth(old), c.newMisfitAgent(old), l.endsPause(c.Next, running))
 }
 
 // remedyOf returns what the operator should do after a reload was refused.
@@ -141,22 +141,6 @@ func remedyOf(err error) string {
 		return refused.remedy
 	}
 	return checkFile
-}
-
-// tooEarly returns an error if the next settings give a claim's guards a feature that some member's older release does not support.
-func (l *Loader) tooEarly(next *settings.Settings, running *node.Node) error {
-	names := node.Lagging(running)
-	for _, c := range next.Node.Claims {
-		had := func(old node.ClaimConfig) bool { return old.Name == c.Name && old.Stateful == c.Stateful }
-		if names != "" && c.Stateful != (node.Stateful{}) && !slices.ContainsFunc(l.claims.Settings().Node.Claims, had) {
-			return refusalError{
-				fmt.Errorf("the guards of %s cannot use before_address, roles or stay_out while %s runs an earlier release of "+
-					"solovip; nothing was changed", c.Name, names),
-				"install this release on " + names + "; then repeat the reload",
-			}
-		}
-	}
-	return nil
 }
 
 // endsPause returns an error if the next settings would release a claim whose guarded services are paused.

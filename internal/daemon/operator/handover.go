@@ -7,9 +7,7 @@ import (
 	"slices"
 
 	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/core/wording"
 	"github.com/solovip/solovip/internal/daemon/peercall"
-	"github.com/solovip/solovip/internal/shellword"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/status"
 )
@@ -49,11 +47,6 @@ func holdingPeer(s status.Snapshot, claim string) string {
 func (c *Commands) forward(ctx context.Context, holder, claim, to string) (string, error) {
 	text, err := c.Peers.Handover(ctx, holder, claim, to)
 	switch {
-	case errors.Is(err, peercall.ErrOldRelease) && holder == to:
-		return wording.HoldsAlready(to, claim).String(), nil
-	case errors.Is(err, peercall.ErrOldRelease):
-		return "", fmt.Errorf("the holder %w of solovip, which does not accept commands from other nodes; nothing was done. "+
-			"On %s, run: solovip handover %s --to %s", err, holder, shellword.Quote(claim), shellword.Quote(to))
 	case errors.Is(err, peercall.ErrSilent):
 		return "", fmt.Errorf("the holder %w; nothing was done: see `solovip status`, or run this command on %s", err, holder)
 	case errors.Is(err, peercall.ErrUnconfirmed):

@@ -18,7 +18,6 @@ import (
 // These errors say why a call got no reply. Each is wrapped so that it follows the name of the node, as in "n2 does not answer".
 var (
 	ErrSilent      = errors.New("does not answer")
-	ErrOldRelease  = errors.New("runs an earlier release")
 	ErrUnconfirmed = errors.New("has not confirmed the request") // the order may have begun; if not, it never will
 )
 
@@ -101,11 +100,8 @@ func (c *Client) call(ctx context.Context, node string, limit time.Duration, wha
 	return reply{}, fmt.Errorf("%s %w", node, ErrSilent)
 }
 
-// decode returns the reply in an answer. An earlier release, which knows no calls, answers "no": see the constant about in wire.go.
+// decode returns the reply in an answer.
 func decode(a arbiter.Answer) (r reply, err error) {
-	if !a.Yes {
-		return r, fmt.Errorf("%s %w", a.From, ErrOldRelease)
-	}
 	if err := json.Unmarshal([]byte(a.Reply), &r); err != nil {
 		return r, fmt.Errorf("cannot read the answer of %s: %w", a.From, err)
 	}
@@ -135,9 +131,6 @@ func IsReply(a arbiter.Answer) bool { return a.Claim == about && a.ID > firstID 
 
 // Deliver passes an answer to the call that waits for it. It never blocks.
 func (c *Client) Deliver(a arbiter.Answer) {
-	if a.Yes && a.Reply == "" {
-		return // this copy was relayed by an earlier release, which has dropped the reply
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	select {

@@ -94,9 +94,7 @@ func TestWhatTheCallerLearns(t *testing.T) {
 		atLeast       time.Duration
 	}{
 		{name: "a silent holder", want: ErrSilent},
-		{name: "an earlier release", ticket: []arbiter.Answer{{Why: "no such instance"}}, want: ErrOldRelease},
 		{name: "a lost confirmation", ticket: []arbiter.Answer{done}, want: ErrUnconfirmed, atLeast: ticketLife},
-		{name: "a relay of an earlier release is faster", ticket: []arbiter.Answer{{Yes: true}, done}, order: []arbiter.Answer{done, done}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var client *Client

@@ -43,7 +43,6 @@ type sender struct {
 // peer is what the link test needs from the last report of another node.
 type peer struct {
 	at                time.Time
-	older             bool // it runs an older version, which acts on the targets' states even while the nodes reach each other
 	answering, silent []netip.Addr
 }
 
@@ -66,7 +65,7 @@ func (h *heard) report(now time.Time, r *arbiter.Report) {
 	if h.peers == nil {
 		h.peers = map[string]peer{}
 	}
-	h.peers[r.Node] = peer{at: now, older: !r.Ranks, answering: r.Answering, silent: r.Silent}
+	h.peers[r.Node] = peer{at: now, answering: r.Answering, silent: r.Silent}
 }
 
 // advert records when the sender's next advert is due. After an advert with priority 0, which announces a stop, none is expected.

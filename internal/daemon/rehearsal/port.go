@@ -29,11 +29,10 @@ const (
 
 // port decides when the targets on one interface are probed. It reads no clock, and sends nothing itself.
 type port struct {
-	name     string
-	targets  []*target
-	last     view
-	apart    bool // some live node cannot be reached on this interface
-	compared bool // some live node compares its results with ours, because it is apart or runs an older version
+	name    string
+	targets []*target
+	last    view
+	apart   bool // some live node cannot be reached on this interface, and so compares its results with ours
 
 	asked    time.Time
 	turn     int       // counts the probes outside bursts, so that the targets take turns
@@ -66,19 +65,17 @@ func (p *port) withdraw(now time.Time, state node.TargetState) {
 
 // watch compares the view with the previous one, and starts a burst if there is a sign that the link has changed.
 func (p *port) watch(v view) {
-	p.apart, p.compared = false, false
+	p.apart = false
 	for name, is := range v.peers {
 		was, known := p.last.peers[name]
 		apart := !v.reaches(p.name, name)
-		compares := apart || is.older
 		switch {
 		case apart && p.last.reaches(p.name, name):
 			p.withdraw(v.now, node.TargetSilent) // the port has worked until now, so it did not cause the earlier silence
-		case apart && !known, compares && p.calm() && p.disputed(was, is):
+		case apart && !known, apart && p.calm() && p.disputed(was, is):
 			p.hurry(v.now)
 		}
 		p.apart = p.apart || apart
-		p.compared = p.compared || compares
 	}
 	onlyAdvertsTell := p.apart && v.now.Sub(v.worked[p.name]) > liveFor
 	if onlyAdvertsTell && v.ceased[p.name] {
@@ -127,7 +124,7 @@ func (p *port) note(now time.Time, t *target, answerer vip.MAC) {
 		return
 	}
 	surprise := !t.confirmed(1)
-	if surprise && p.compared {
+	if surprise && p.apart {
 		p.hurry(now)
 		p.needed = inARowAlone - 1 // hurry has reset the streak, but this result counts as the first
 		return

@@ -23,10 +23,10 @@ type end struct {
 
 // pair plays two ports in rounds. A report takes one round.
 type pair struct {
-	holder, backup                      end
-	now, worked                         time.Time
-	noPath, noAdverts, noReports, older bool
-	differed                            bool // at some time the router was silent on one node, and answered the other
+	holder, backup               end
+	now, worked                  time.Time
+	noPath, noAdverts, noReports bool
+	differed                     bool // at some time the router was silent on one node, and answered the other
 }
 
 // newPair returns a calm pair whose nodes ask at different times.
@@ -63,7 +63,7 @@ func (p *pair) play(d time.Duration) {
 func (p *pair) round(e *end, theirs node.TargetState) {
 	said := map[node.TargetState][]netip.Addr{theirs: {e.router.identity}}
 	if !p.noReports {
-		report := arbiter.Report{Node: "n", Ranks: !p.older, Answering: said[node.TargetAnswers], Silent: said[node.TargetSilent]}
+		report := arbiter.Report{Node: "n", Answering: said[node.TargetAnswers], Silent: said[node.TargetSilent]}
 		e.heard.report(p.now, &report)
 	}
 	e.watch(e.heard.takeView(p.now, []mesh.Path{{Member: "n", Interface: "eth0", Worked: p.worked}}))
@@ -122,17 +122,14 @@ func TestDeadPortIsFoundSoon(t *testing.T) {
 }
 
 func TestRouterThatRebootsMakesNoDifference(t *testing.T) {
-	for _, older := range []bool{false, true} {
-		p := newPair(!older)
-		p.older = older
-		for _, away := range []bool{true, false} {
-			p.holder.unanswered, p.backup.unanswered = away, away
-			p.holder.asked, p.backup.asked = time.Time{}, p.now
-			p.play(time.Minute)
-		}
-		if p.differed || p.holder.router.state != node.TargetAnswers {
-			t.Errorf("older %t: the nodes have differed: %t; the state is %d", older, p.differed, p.holder.router.state)
-		}
+	p := newPair(true)
+	for _, away := range []bool{true, false} {
+		p.holder.unanswered, p.backup.unanswered = away, away
+		p.holder.asked, p.backup.asked = time.Time{}, p.now
+		p.play(time.Minute)
+	}
+	if p.differed || p.holder.router.state != node.TargetAnswers {
+		t.Errorf("the nodes have differed: %t; the state is %d", p.differed, p.holder.router.state)
 	}
 }
 

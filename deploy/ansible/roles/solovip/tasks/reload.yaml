@@ -1,9 +1,8 @@
 - name: Reload the balancers that ran already
   vars:
-    solovip_singly: "{{ solovip_balancers | selectattr('member') | selectattr('lacks_reload_all') | list | length > 0 }}"
-    solovip_reloads_here: "{{ solovip_singly or inventory_hostname == solovip_members | first }}"
+    solovip_reloads_here: "{{ inventory_hostname == solovip_members | first }}"
     # --yes accepts the loss of a VIP that was taken out of the inventory. An edit on a host is not enough for that.
-    solovip_reload: "{{ 'systemctl reload solovip' if solovip_singly else 'solovip reload --all' ~ (' --yes' if solovip_rewritten else '') }}"
+    solovip_reload: "solovip reload --all{{ ' --yes' if solovip_rewritten else '' }}"
   when:
     - inventory_hostname in solovip_members
     - solovip_rewritten or solovip_balancers | selectattr('edited') | list | length > 0
@@ -13,7 +12,6 @@
       register: solovip_reloaded
       changed_when: true
       failed_when: false
-      throttle: 1
       when: solovip_reloads_here
 
     # Otherwise the next reboot would load what the nodes have refused.
@@ -34,7 +32,6 @@
           register: solovip_undone
           changed_when: true
           failed_when: false
-          throttle: 1
           when: solovip_reloads_here and solovip_rewritten
 
         - name: Report the failed reload

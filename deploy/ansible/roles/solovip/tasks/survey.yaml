@@ -27,7 +27,6 @@
       runs: "{{ solovip_says | length > 0 }}"
       member: "{{ solovip_says.mode | default('') in ['lease', 'quorum'] }}"
       edited: "{{ 'edited_file' in solovip_says }}"
-      lacks_reload_all: "{{ solovip_says.version | default('0.1.0') is match('0[.][1-5][.]') }}"
       new_package: "{{ solovip_copied is changed or solovip_installed is changed }}"
 
 - name: Refuse to make a second cluster
