@@ -137,7 +137,7 @@ search: deps ## hunt for new bugs: every end-to-end variant, a node and unit tes
 BASE ?= HEAD~1
 ROUNDS ?= 10
 # The packages from which `make search` draws the tests that it shakes.
-REAL_CLOCKS := ^(lab/stories|fencing/guard|node/guardian|mesh|vrrp/speaker|checks/runner)[[:space:]]
+REAL_CLOCKS := ^(lab/stories|fencing/guard|daemon/guardian|daemon/mesh|vrrp/speaker|checks/runner)[[:space:]]
 # The pauses get a fresh seed unless the command line names one.
 SHAKE = $(TIERS) $(if $(filter command line,$(origin SEED)),-seed $(SEED))
 
@@ -194,11 +194,11 @@ explore: ## simulate every sequence of up to FAULTS (2) faults on two nodes and 
 mutants: ## plant each known bug in turn, and record the seed at which the simulation finds it
 	$(GO) test -count=1 -timeout 60m -v -run "^TestPlantedBugs$$" ./lab/sim ./lab/explore -record
 
-PACKAGES ?= ./permission
+PACKAGES ?= ./node/permission
 SAMPLE ?= 20
 SEED ?= 1
 .PHONY: conditions
-conditions: ## mutation test: remove SAMPLE (20) conditions from PACKAGES (./permission) one at a time, chosen by SEED (1), and list those that no unit test notices
+conditions: ## mutation test: remove SAMPLE (20) conditions from PACKAGES (./node/permission) one at a time, chosen by SEED (1), and list those that no unit test notices
 	GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/conditions -sample $(SAMPLE) -seed $(SEED) $(PACKAGES)
 
 .PHONY: demo

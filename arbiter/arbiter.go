@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/solovip/solovip/arbiter/succession"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/format"
-	"github.com/solovip/solovip/internal/succession"
+	"github.com/solovip/solovip/internal/disk/format"
 )
 
 // Token is the fencing token of a claim: a number that grows with each change of holder. Zero is no token.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Tri is a truth value of evidence. The zero Tri is Unknown.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/golden"
 	"github.com/solovip/solovip/internal/testing/compute"
+	"github.com/solovip/solovip/internal/testing/golden"
 )
 
 const goldenFile = "testdata/decide.golden"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 	"github.com/solovip/solovip/lvs"
 )
 

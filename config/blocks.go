@@ -13,7 +13,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/nearest"
+	"github.com/solovip/solovip/internal/text/nearest"
 )
 
 // The defaults of solovip's own blocks.

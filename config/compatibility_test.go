@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 )
 
 // TestCompatibilityList compares the lists of keywords at the end of docs/reference/compatibility.md with the table that the parser

@@ -9,9 +9,9 @@ import (
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 	"github.com/solovip/solovip/vrrp"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // Config is a complete configuration, checked and with defaults filled in.

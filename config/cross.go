@@ -9,7 +9,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // cross checks what depends on several blocks.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 )
 
 // testOptions uses testdata as the root directory, on a host with the programs in /bin and the users root and daemon.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/nearest"
+	"github.com/solovip/solovip/internal/text/nearest"
 )
 
 // ours are the sections of solovip's own blocks, in which every mistake is an error.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/ocf"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/internal/host/ocf"
 )
 
 // Guard is a guarded service: one that may run only where its claim is held.

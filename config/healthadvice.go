@@ -5,7 +5,7 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 )
 
 // This file warns of health lines that do not do what their author expects.

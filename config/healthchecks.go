@@ -9,7 +9,7 @@ import (
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 )
 
 // A guard with a health line and no service only checks: it starts and stops nothing, and runs on every node. So it is not among

@@ -9,8 +9,8 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/nearest"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/internal/text/nearest"
 )
 
 // healthLine is a line health URL [virtualhost NAME] [status_code CODES] [try_vip [VIP...]].

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 )
 
 // urlMistake is what is wrong with the URL of a health check. It never quotes the URL, which may have a password.

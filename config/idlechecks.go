@@ -6,7 +6,7 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/nearest"
+	"github.com/solovip/solovip/internal/text/nearest"
 )
 
 // IdleCheck is a script or process that the file tracks, but whose failure would do nothing.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // ipvlan contains the settings of use_ipvlan: an interface for adverts that has the hardware

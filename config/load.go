@@ -13,8 +13,8 @@ import (
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/internal/host/script"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // Finding is one mistake or warning: its place, a description and the remedy.

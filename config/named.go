@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/host/own"
 )
 
 // Keepalived says how a program that runs under the name keepalived reads its file. Includes skip what keepalived skips.

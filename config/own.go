@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/host/own"
 )
 
 // Process contains the settings for the daemon's own processes.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/host/own"
 )
 
 // TestProcess checks the settings for the daemon's own processes, and reading only the namespace.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/processes"
+	"github.com/solovip/solovip/internal/host/processes"
 )
 
 // TrackProcess is a vrrp_track_process: the number of running processes that match a pattern

@@ -10,7 +10,7 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // The options of a route: routeFlags take no value. routeNumbers take a number and have the same names as in

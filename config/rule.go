@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // firstPreference is the preference of the first rule for which none is given. As in keepalived, it decreases

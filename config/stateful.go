@@ -6,7 +6,7 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/ocf"
+	"github.com/solovip/solovip/internal/host/ocf"
 )
 
 // Stateful is what a guard block says because its service has data.

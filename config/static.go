@@ -6,7 +6,7 @@ import (
 
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // trackGroup is a track_group. Its instances are in FAULT while an address, route or rule of

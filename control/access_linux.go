@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/descriptor"
+	"github.com/solovip/solovip/internal/host/descriptor"
 )
 
 // readers is the group whose members may read from the socket, if the host has it. Only root and the daemon's own user may

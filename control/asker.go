@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // asker asks the daemon's loop for snapshots. Requests that arrive at the same time share one call, so a loop that

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/descriptor"
-	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/disk/durable"
+	"github.com/solovip/solovip/internal/host/descriptor"
 )
 
 // maxSocketPath is the longest path that fits into sockaddr_un, see unix(7).

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/disk/durable"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/solovip/solovip/internal/fair"
+	"github.com/solovip/solovip/internal/async/fair"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/status"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // Ansible checks the playbook, and writes the configuration of a balancer.

@@ -18,7 +18,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // sample is one set-up: the files of one directory, loaded.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // exported is the metrics of a node and a witness that have everything, as their own test has scraped them.

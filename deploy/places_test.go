@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // read validates each document of a YAML file with a JSON schema, and decodes them into the values.

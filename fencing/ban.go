@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Ban keeps a fenced node out of a claim until the cause is gone and the ban's time is over, or until an operator

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/disk/format"
 )
 
 // ErrDamaged means that a line is damaged, by a power failure or a bad disk for example.

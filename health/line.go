@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // oneLine returns the text without control characters. A problem may quote a program's output, and goes to terminals and into the

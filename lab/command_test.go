@@ -18,10 +18,10 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab"
+	"github.com/solovip/solovip/lab/cluster"
 	"github.com/solovip/solovip/lab/netns"
 	"github.com/solovip/solovip/lab/report"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 )
 
 // TestScripts runs the stories in testdata/*.txt: configuration and commands, one per line, then "----", then all

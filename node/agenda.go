@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/pacing"
+	"github.com/solovip/solovip/node/pacing"
 	"github.com/solovip/solovip/witness"
 )
 

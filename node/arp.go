@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
 )
 

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/pacing"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/pacing"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // asking is how this node asks the peers whether they hold the claim.

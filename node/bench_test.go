@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/pacing"
+	"github.com/solovip/solovip/node/pacing"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )

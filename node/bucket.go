@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/witness/bucket"
 )
 
 // This file has the action and the events by which a node talks to a bucket: an object store that serves a two-node cluster as its third

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/tracking"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/node/diagnose"
+	"github.com/solovip/solovip/node/tracking"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // A check is a tracked script or process, as in keepalived's track_script, whose result changes the VRRP priority. This file turns failing

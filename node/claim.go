@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/grant"
-	"github.com/solovip/solovip/internal/core/pacing"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/pacing"
+	"github.com/solovip/solovip/node/permission"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 
@@ -275,7 +274,7 @@ func (c *claim) drive(now time.Time, in vrrp.State, ev vrrp.Event) {
 // again and again.
 func (c *claim) fails(now time.Time, what wording.Phrase, err error) {
 	failure := damping.Failure{Cause: damping.Take, Why: wording.Detailed(what.String(), err.Error()).String()}
-	if errors.Is(err, grant.ErrLate) {
+	if errors.Is(err, arbiter.ErrLate) {
 		failure.Cause = damping.Permission
 	}
 	c.damping.Fail(now, failure)

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/arbiter/succession"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/grant"
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/succession"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/permission"
+	"github.com/solovip/solovip/node/permission/grant"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
@@ -58,7 +58,7 @@ type Restored struct {
 	// Tokens has the highest stored token of each claim.
 	Tokens map[string]arbiter.Token
 	// Left says that this node stopped while the witness was silent; Owed lists the nodes that may rely on its
-	// absence. See permission/leave.go.
+	// absence. See node/permission/leave.go.
 	Left bool
 	Owed []permission.Debt
 	// Parting, with Left, says that the node has left only this vote.

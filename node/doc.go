@@ -8,10 +8,10 @@
 // addresses, announce them, start the guarded services. Letting go: shut the gate, remove the addresses, stop
 // the guarded services, verify all of that, and only then release the claim.
 //
-// The package opens nothing, starts nothing, reads no clock and logs nothing. Package internal/executor passes it
+// The package opens nothing, starts nothing, reads no clock and logs nothing. Package daemon/executor passes it
 // the events and carries out the actions, in the daemon and under virtual time in lab/sim.
 //
-// It words nothing either. A reason is a code with its subjects, and internal/core/wording has the sentences.
+// It words nothing either. A reason is a code with its subjects, and node/wording has the sentences.
 //
 // To read the code, follow an event: node.go dispatches it and then settles every claim that is due.
 // evidence.go collects what is known about the claim, claim.go gets the verdict, and the phase that the claim

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/tracking"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/internal/shellword"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/internal/text/shellword"
+	"github.com/solovip/solovip/node/permission"
+	"github.com/solovip/solovip/node/tracking"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 

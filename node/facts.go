@@ -8,9 +8,9 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/internal/text/quote"
+	"github.com/solovip/solovip/node/diagnose"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )

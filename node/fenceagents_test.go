@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/node/diagnose"
 )
 
 // fencingBackup is a backup that would have to switch its holder n2 off.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/arbiter/readiness"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // A claim that was let go of by force leaves two things behind: a record for the ledger, and a ban that keeps this

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/loss"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/service"
-	"github.com/solovip/solovip/internal/shellword"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/internal/text/shellword"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/loss"
+	"github.com/solovip/solovip/node/service"
 )
 
 // A finding is a problem that would keep this node from serving a claim, such as a failing health check or a dead link. This file gathers

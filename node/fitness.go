@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/arbiter/readiness"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file decides whether this node should leave a claim to other nodes because it has recently failed to serve it. The answer always

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/service"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/service"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file supervises the orderly stop of a holder's guarded services. A database may need a minute to stop cleanly, but the next

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file runs the health checks of a claim, and turns their states into findings. Every node checks its own copy of the service, so a

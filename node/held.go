@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/internal/text/quote"
+	"github.com/solovip/solovip/node/permission"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // held is the phase in which the addresses are on and adverts are sent.

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/internal/core/timeline"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/internal/text/quote"
+	"github.com/solovip/solovip/node/permission"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/status/timeline"
 	"github.com/solovip/solovip/vrrp"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/diagnose"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // Permission is for a claim by its name. If the files of two nodes differ, the same address can be in claims of

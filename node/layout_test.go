@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/node/diagnose"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/witness"
 )

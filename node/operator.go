@@ -11,8 +11,8 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/internal/shellword"
+	"github.com/solovip/solovip/internal/text/shellword"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // order carries out an operator's command. Its methods return what happens now, or why the command is refused. They

@@ -3,8 +3,8 @@ package node
 import (
 	"slices"
 
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/tracking"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/node/tracking"
 )
 
 // This file decides whether a failing tracker means that the clients of a claim get no service.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/core/tracking"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/node/tracking"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // MaxPause is the longest pause of guarded services.

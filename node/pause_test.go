@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 )
 
 func TestPauseOfAGuardThatOnlyChecksNamesStandby(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/permission"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // peer is what is known about another member.

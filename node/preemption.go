@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/node/damping"
 	"github.com/solovip/solovip/vrrp"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/node/damping"
 )
 
 // This file connects a claim with package readiness, which ranks the nodes, and with package damping, which remembers recent moves.

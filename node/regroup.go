@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 

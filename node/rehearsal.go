@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/node/diagnose"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // A backup can be broken for months without anybody noticing, until a failover needs it. So every node regularly tests what a takeover

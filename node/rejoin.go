@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // After a database has failed over, the data on its former primary is outdated: it lacks the new primary's writes, and may contain writes

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/disk/format"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/arbiter/readiness"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/node/diagnose"
 )
 
 // reports sends this node's reports to the mesh.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // A service with roles, such as PostgreSQL, runs on every node, as the primary or as a standby (a replica). The node that holds its claim

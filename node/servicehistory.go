@@ -7,8 +7,8 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/disk/format"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
 )
 

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/service"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/service"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file handles what the drivers of guarded services report: a finished start or stop, or a failure. It passes each report to the

@@ -3,9 +3,9 @@ package node
 import (
 	"time"
 
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/service"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/node/service"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file decides when the guarded services of a claim should run. A guarded service is one that solovip starts and stops, and a guard is

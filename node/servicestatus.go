@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/service"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/diagnose"
+	"github.com/solovip/solovip/node/service"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
 )
 

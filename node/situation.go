@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/internal/shellword"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/internal/text/shellword"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 

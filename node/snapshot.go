@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
 	"github.com/solovip/solovip/vrrp"
 )

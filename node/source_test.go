@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/node/permission/grant"
 	"github.com/solovip/solovip/status"
 )
 

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/service"
-	"github.com/solovip/solovip/internal/core/standing"
-	"github.com/solovip/solovip/internal/core/tracking"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/node/service"
+	"github.com/solovip/solovip/node/standing"
+	"github.com/solovip/solovip/node/tracking"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file takes a snapshot of the node's own health for each claim. The daemon compares the snapshots from before and after a reload, to

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/internal/succession"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/arbiter/succession"
+	"github.com/solovip/solovip/node/permission"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file keeps a stateful service, such as a database, from running on a node with outdated data. Suppose that n1 fails, n2 takes the

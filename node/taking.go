@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 

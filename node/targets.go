@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file detects a dead network port on the link of a claim's VIPs.

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/arbiter/readiness"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/timeline"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/status/timeline"
 )
 
 // This file records what only the holder of a claim knows: when it started and stopped serving clients, and why it released the claim.

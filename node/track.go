@@ -3,8 +3,8 @@ package node
 import (
 	"time"
 
-	"github.com/solovip/solovip/internal/core/tracking"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/tracking"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/vrrp"
 )
 

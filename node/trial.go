@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/service"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/service"
 )
 
 // Guarded services that run only on the holder cannot be tested on a backup. So each start after a move of their claim is a trial, with a

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/diagnose"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file implements try_vip: every node sends a health check to the VIP, as a client would. Such a request is called a try. It finds

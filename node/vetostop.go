@@ -2,7 +2,7 @@ package node
 
 import (
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/service"
+	"github.com/solovip/solovip/node/service"
 )
 
 // This file keeps the guarded services of a claim from overlapping during a handover in mode veto. In other modes, the old holder keeps its

@@ -7,7 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // This file makes a new holder wait before it starts the guarded services of a claim.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/watchdog"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/watchdog"
+	"github.com/solovip/solovip/node/wording"
 )
 
 // WatchdogMode says whether this node uses a hardware watchdog. The zero mode does not.

@@ -3,7 +3,7 @@ package node
 import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/wording"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
 )
 

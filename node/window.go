@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/pacing"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/pacing"
+	"github.com/solovip/solovip/node/permission"
 	"github.com/solovip/solovip/vrrp"
 )
 

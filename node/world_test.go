@@ -14,7 +14,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/disk/format"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
 )

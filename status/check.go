@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Check is the result of a guard's health URL: at this node's own service, or at a VIP.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Event is one thing that has happened in the cluster, as one node saw it. It is a stable contract like Snapshot.

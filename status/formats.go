@@ -7,7 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/disk/format"
 )
 
 // Formats says which formats the members understand. They use a new one between them only when all of them do.

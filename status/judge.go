@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/arbiter/readiness"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/shellword"
+	"github.com/solovip/solovip/internal/text/shellword"
 )
 
 // Judgement says how the cluster stands.

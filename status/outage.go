@@ -3,9 +3,9 @@ package status
 import (
 	"slices"
 
+	"github.com/solovip/solovip/arbiter/readiness"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/readiness"
-	"github.com/solovip/solovip/internal/shellword"
+	"github.com/solovip/solovip/internal/text/shellword"
 )
 
 // Package readiness says whether a holder serves. This file puts its answer into the problems, from which the verdict follows.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Cause says why a well-formed advert was dropped: it does not match the configuration. The zero Cause means

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 )
 
 // TestScripts plays the stories in testdata/*.txt; see package golden. A trace has all that the

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/succession"
+	"github.com/solovip/solovip/arbiter/succession"
 )
 
 // Config says whom a Lease belongs to.

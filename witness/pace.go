@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // A renewal that takes longer than Renew counts as lost. So Renew has to be longer than renewals take, and the shorter it

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/format"
-	"github.com/solovip/solovip/internal/succession"
+	"github.com/solovip/solovip/arbiter/succession"
+	"github.com/solovip/solovip/internal/disk/format"
 )
 
 // NodeRecord is what a node stores at the witness about itself. Only the node itself writes it, except for Taken.

@@ -3,7 +3,7 @@ package witness
 import (
 	"time"
 
-	"github.com/solovip/solovip/internal/succession"
+	"github.com/solovip/solovip/arbiter/succession"
 )
 
 // TellRuns sets what this node's record says about who last ran the guarded services, from the next renewal on.

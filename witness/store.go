@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Another store may appear behind the same endpoints. A store that was emptied or restored from an older backup

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/descriptor"
+	"github.com/solovip/solovip/internal/host/descriptor"
 )
 
 // converse connects to the target and calls talk. It returns no later than ctx ends. The reason of a failure

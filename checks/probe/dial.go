@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/descriptor"
+	"github.com/solovip/solovip/internal/host/descriptor"
 )
 
 // dial connects to the checker's target, with its bindto, bind_port, bind_if and fwmark. network is "tcp" or

@@ -14,7 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/port"
 )
 
 // dnsmasq runs a real name server with the zone corp.test.

@@ -15,8 +15,8 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/health/healthcheck"
+	"github.com/solovip/solovip/internal/host/script"
 )
 
 // Ask makes one request of a guard's health URL. It returns no later than ctx ends, which counts as a failure.

@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 )
 
 func TestAskNamesTheErrorAndQuotesNothing(t *testing.T) {

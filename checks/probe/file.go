@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"math"
 
+	"github.com/solovip/solovip/checks/numberfile"
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/numberfile"
 	"github.com/solovip/solovip/lvs"
 )
 

@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/solovip/solovip/checks/numberfile"
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/numberfile"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/lvs"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 )
 
 func TestOnlyTheTimeoutOfACommandLooksLikeLoad(t *testing.T) {

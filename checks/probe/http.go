@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/pcre"
+	"github.com/solovip/solovip/internal/text/pcre"
 )
 
 // httpProber implements HTTP_GET and SSL_GET: a page has to be available and match the configuration.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/internal/host/script"
 	"github.com/solovip/solovip/lvs"
 )
 

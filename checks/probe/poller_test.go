@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/port"
 )
 
 func newPoller(t *testing.T) *Poller {

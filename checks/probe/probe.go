@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/solovip/solovip/checks/numberfile"
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/numberfile"
 	"github.com/solovip/solovip/lvs"
 )
 

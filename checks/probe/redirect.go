@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 )
 
 // redirectOf describes a redirect that passes only by default, with the line that would check its target; empty: the page is none.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/port"
 )
 
 // attempt makes an attempt with a timeout of five seconds.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/authority"
+	"github.com/solovip/solovip/internal/testing/authority"
 )
 
 // TestWrongPasswordThatFits: the old encryption has no checksum except its padding. So one of 256 wrong

@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/internal/testing/port"
 )
 
 func TestUDP(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/checks"
+	"github.com/solovip/solovip/checks/numberfile"
 	"github.com/solovip/solovip/checks/probe"
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/numberfile"
+	"github.com/solovip/solovip/internal/host/boottime"
 	"github.com/solovip/solovip/lvs"
 )
 

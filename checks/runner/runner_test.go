@@ -20,8 +20,8 @@ import (
 	"github.com/solovip/solovip/checks/probe"
 	"github.com/solovip/solovip/config/reading"
 	"github.com/solovip/solovip/config/virtual"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/port"
 	"github.com/solovip/solovip/lvs"
 )
 

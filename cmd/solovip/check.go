@@ -8,14 +8,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/cmd/internal/provision"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
-	"github.com/solovip/solovip/internal/command/preflight"
-	"github.com/solovip/solovip/internal/command/provision"
-	"github.com/solovip/solovip/internal/daemon/hostcheck"
-	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
-	"github.com/solovip/solovip/node/launch"
-	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/daemon/launch"
+	lvsdaemon "github.com/solovip/solovip/daemon/lvsd"
+	"github.com/solovip/solovip/daemon/preflight"
+	"github.com/solovip/solovip/daemon/probes/hostcheck"
+	"github.com/solovip/solovip/daemon/settings"
 	"github.com/solovip/solovip/witness"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
 )
 
 // completions returns what could follow the words of a command line. If the last word is a flag, it is still being typed.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
 )
 
 // TestCompletion asks as the shells do. A command that is being typed never runs.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/solovip/solovip/internal/daemon/member"
-	"github.com/solovip/solovip/internal/wait"
-	"github.com/solovip/solovip/node/daemon"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/daemon/peers/member"
+	"github.com/solovip/solovip/internal/async/wait"
 )
 
 func nodeCommand() *cli.Command {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/text/quote"
 	"github.com/solovip/solovip/lvs"
 )
 

@@ -3,8 +3,8 @@ package main
 import (
 	"slices"
 
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/lab/split"
+	"github.com/solovip/solovip/cmd/internal/split"
+	"github.com/solovip/solovip/node/diagnose"
 	"github.com/solovip/solovip/status"
 )
 

@@ -13,15 +13,15 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control/text"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/daemon/peers/eventlog"
+	"github.com/solovip/solovip/daemon/state/history"
+	"github.com/solovip/solovip/daemon/state/records"
 	"github.com/solovip/solovip/fencing/ledger"
-	"github.com/solovip/solovip/internal/core/timeline"
-	"github.com/solovip/solovip/internal/daemon/eventlog"
-	"github.com/solovip/solovip/internal/daemon/records"
-	"github.com/solovip/solovip/internal/filewatch"
-	"github.com/solovip/solovip/internal/wait"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/host/filewatch"
 	"github.com/solovip/solovip/status"
-	"github.com/solovip/solovip/status/history"
+	"github.com/solovip/solovip/status/timeline"
 )
 
 // unbroken is the width of lines that a program reads: one line for each event.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/daemon/state/history"
 	"github.com/solovip/solovip/status"
-	"github.com/solovip/solovip/status/history"
 )
 
 func held(ago time.Duration, claim, holder string, token arbiter.Token) status.Event {

@@ -12,15 +12,15 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/cmd/internal/argument"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/daemon/state/records"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/fencing/selftest"
-	"github.com/solovip/solovip/internal/command/argument"
-	"github.com/solovip/solovip/internal/daemon/records"
-	"github.com/solovip/solovip/internal/shellword"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/internal/text/shellword"
 	"github.com/solovip/solovip/status"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/daemon/state/records"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/daemon/records"
 	"github.com/solovip/solovip/status"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/solovip/solovip/internal/command/argument"
+	"github.com/solovip/solovip/cmd/internal/argument"
 )
 
 // readFlagValues returns the command line with each duration and number in a form that the flag library reads as it was meant.

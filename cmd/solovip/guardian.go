@@ -16,14 +16,14 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/internal/daemon/member"
-	"github.com/solovip/solovip/internal/daemon/stoptime"
-	"github.com/solovip/solovip/internal/wait"
-	"github.com/solovip/solovip/node/daemon"
-	"github.com/solovip/solovip/node/guardian"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon"
+	"github.com/solovip/solovip/daemon/guardian"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/daemon/peers/member"
+	"github.com/solovip/solovip/daemon/services/stoptime"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/text/quote"
+	"github.com/solovip/solovip/node/diagnose"
 	"github.com/solovip/solovip/status"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // TestARefusedStartRests: a witness does the same, whose run directory systemd removes each time, and so does a node without its network

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/daemon/guarding"
-	"github.com/solovip/solovip/internal/wait"
-	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/daemon/services/guarding"
+	"github.com/solovip/solovip/daemon/settings"
+	"github.com/solovip/solovip/internal/async/wait"
 )
 
 // guardWaitText is the part of `config timing` that says how long the next holder delays the guarded services. It is empty if none are

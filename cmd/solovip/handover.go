@@ -11,7 +11,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
 	"github.com/solovip/solovip/status"
 )
 

@@ -13,11 +13,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/cmd/internal/keepalived"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/command/keepalived"
-	"github.com/solovip/solovip/node/guardian"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/guardian"
+	"github.com/solovip/solovip/daemon/launch"
 )
 
 // The exit codes of keepalived --config-test.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/solovip/solovip/mesh"
+	"github.com/solovip/solovip/daemon/mesh"
 )
 
 func keygenCommand() *cli.Command {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
 )
 
 // splitConfigTest makes two flags of --config-test=FILE, because the parser knows no flag whose value may be left out.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
+	"github.com/solovip/solovip/daemon/launch"
 	"github.com/solovip/solovip/lvs"
-	"github.com/solovip/solovip/node/launch"
 	"github.com/solovip/solovip/status"
 )
 

@@ -5,10 +5,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/checks/trial"
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/command/preflight"
-	"github.com/solovip/solovip/internal/command/trial"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/daemon/preflight"
 )
 
 func lvsCheckCommand() *cli.Command {

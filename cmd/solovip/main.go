@@ -12,9 +12,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/daemon/guardian"
+	"github.com/solovip/solovip/daemon/launch"
 	"github.com/solovip/solovip/lab"
-	"github.com/solovip/solovip/node/guardian"
-	"github.com/solovip/solovip/node/launch"
 )
 
 // Exit codes, documented in docs/operations.md.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/daemon/mesh"
 	"github.com/solovip/solovip/internal/testing/needs"
-	"github.com/solovip/solovip/mesh"
-	"github.com/solovip/solovip/node/launch"
 )
 
 // deadline is how long a test waits for something that has to happen.

@@ -13,12 +13,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/cmd/internal/argument"
+	"github.com/solovip/solovip/cmd/internal/provision"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/command/argument"
-	"github.com/solovip/solovip/internal/command/provision"
-	"github.com/solovip/solovip/internal/core/wording"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 	"github.com/solovip/solovip/status"
 )
 

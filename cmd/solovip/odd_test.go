@@ -14,8 +14,8 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
-	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
-	"github.com/solovip/solovip/node/settings"
+	lvsdaemon "github.com/solovip/solovip/daemon/lvsd"
+	"github.com/solovip/solovip/daemon/settings"
 )
 
 // oddities are what stands in files of a wrong structure.

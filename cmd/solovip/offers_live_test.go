@@ -21,10 +21,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/solovip/solovip/cmd/internal/enrol"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/enrol"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/cable"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/internal/testing/release"
 )

@@ -16,10 +16,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
+	"github.com/solovip/solovip/daemon/state/records"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/fencing/ledger"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/daemon/records"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/internal/testing/release"
 	"github.com/solovip/solovip/lvs"

@@ -8,9 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/daemon/launch"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/wait"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/internal/async/wait"
 	"github.com/solovip/solovip/status"
 )
 

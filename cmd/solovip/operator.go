@@ -16,9 +16,9 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/internal/shellword"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/internal/text/quote"
+	"github.com/solovip/solovip/internal/text/shellword"
 	"github.com/solovip/solovip/status"
 )
 

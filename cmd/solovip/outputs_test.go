@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/core/timeline"
-	"github.com/solovip/solovip/internal/daemon/eventlog"
+	"github.com/solovip/solovip/daemon/peers/eventlog"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/status/timeline"
 )
 
 // These samples of the manual take hours of history, so the program prints them from a prepared state.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
+	"github.com/solovip/solovip/daemon/settings"
 	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/node/settings"
 )
 
 // TestCheckedFilesArePlayed: if `config check` finds no error in a random file, a node that is alone with this file

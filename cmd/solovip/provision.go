@@ -17,13 +17,13 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/cmd/internal/argument"
+	"github.com/solovip/solovip/cmd/internal/enrol"
+	"github.com/solovip/solovip/cmd/internal/preset"
+	"github.com/solovip/solovip/cmd/internal/provision"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/enrol"
-	"github.com/solovip/solovip/internal/command/argument"
-	"github.com/solovip/solovip/internal/command/provision"
-	"github.com/solovip/solovip/internal/core/preset"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
 	"github.com/solovip/solovip/status"
 )
 

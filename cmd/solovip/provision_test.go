@@ -12,8 +12,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/cmd/internal/enrol"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/enrol"
 	"github.com/solovip/solovip/status"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 )
 
 // TestReference makes the reference of the commands from the program's own description of them. With -rewrite it updates it.

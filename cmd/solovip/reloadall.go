@@ -12,7 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/core/diagnose"
+	"github.com/solovip/solovip/node/diagnose"
 )
 
 // reloadAll has the node of this host lead the reload of all nodes.

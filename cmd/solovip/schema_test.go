@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 	"github.com/solovip/solovip/status"
 )
 

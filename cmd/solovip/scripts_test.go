@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/solovip/solovip/cmd/internal/provision"
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/command/provision"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 

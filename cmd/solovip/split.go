@@ -16,12 +16,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/cmd/internal/split"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/lab/split"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/internal/text/quote"
 	"github.com/solovip/solovip/status"
 )
 

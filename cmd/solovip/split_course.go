@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 	"github.com/solovip/solovip/status"
 )
 

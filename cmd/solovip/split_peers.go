@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/solovip/solovip/cmd/internal/split"
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/lab/split"
 )
 
 // drill is a cut, and what the operator has to know before it.

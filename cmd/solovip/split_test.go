@@ -15,11 +15,11 @@ import (
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 
+	"github.com/solovip/solovip/cmd/internal/split"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/internal/testing/needs"
-	"github.com/solovip/solovip/lab/split"
 	"github.com/solovip/solovip/status"
 )
 

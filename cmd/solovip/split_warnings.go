@@ -11,10 +11,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/cmd/internal/split"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/lab/split"
-	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/daemon/settings"
 )
 
 func (d *drill) warn(format string, args ...any) {

@@ -18,12 +18,12 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/daemon/loader"
-	"github.com/solovip/solovip/internal/daemon/member"
+	"github.com/solovip/solovip/daemon"
+	lvsdaemon "github.com/solovip/solovip/daemon/lvsd"
+	"github.com/solovip/solovip/daemon/peers/member"
+	"github.com/solovip/solovip/daemon/reload/loader"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/internal/testing/needs"
-	lvsdaemon "github.com/solovip/solovip/lvs/daemon"
-	"github.com/solovip/solovip/node/daemon"
 )
 
 // TestCheckTellsWhetherItStarts: if `config check` finds no error in a file, the workers of a node start with it;

@@ -19,9 +19,9 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
+	"github.com/solovip/solovip/daemon/launch"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/wait"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/internal/async/wait"
 	"github.com/solovip/solovip/status"
 )
 

@@ -12,11 +12,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/solovip/solovip/cmd/internal/argument"
+	"github.com/solovip/solovip/cmd/internal/provision"
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/config/upgrade"
-	"github.com/solovip/solovip/internal/command/argument"
-	"github.com/solovip/solovip/internal/command/provision"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/daemon/launch"
 )
 
 func upgradeCommand() *cli.Command {

@@ -8,12 +8,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/solovip/solovip/internal/command/provision"
-	"github.com/solovip/solovip/internal/command/witnessd"
-	"github.com/solovip/solovip/internal/daemon/member"
-	"github.com/solovip/solovip/internal/own"
-	"github.com/solovip/solovip/internal/wait"
-	"github.com/solovip/solovip/node/launch"
+	"github.com/solovip/solovip/cmd/internal/provision"
+	"github.com/solovip/solovip/daemon/launch"
+	"github.com/solovip/solovip/daemon/peers/member"
+	"github.com/solovip/solovip/daemon/witnessd"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/host/own"
 	"github.com/solovip/solovip/witness/etcd"
 )
 

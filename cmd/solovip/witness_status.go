@@ -18,7 +18,7 @@ import (
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/text"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 	"github.com/solovip/solovip/status"
 )
 

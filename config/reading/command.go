@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/internal/host/script"
 )
 
 // Command is a command line, split as keepalived does it. It runs without a shell unless the text needs one

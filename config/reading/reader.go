@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/nearest"
+	"github.com/solovip/solovip/internal/text/nearest"
 )
 
 // Host looks up what a configuration names on the host.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/config/syntax"
-	"github.com/solovip/solovip/internal/pcre"
+	"github.com/solovip/solovip/internal/text/pcre"
 )
 
 // readRegex returns the expression of a regex statement behind its flags, or false if it is not valid.

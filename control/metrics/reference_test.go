@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 )
 
 // TestReference makes the reference of the metrics from what TestExposition has scraped. With -rewrite it updates it.

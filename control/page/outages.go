@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/control/text"
-	"github.com/solovip/solovip/internal/core/timeline"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/status/timeline"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/browser"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/browser"
 	"github.com/solovip/solovip/lvs"
 	"github.com/solovip/solovip/status"
 )

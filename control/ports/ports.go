@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/solovip/solovip/internal/fair"
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/fair"
+	"github.com/solovip/solovip/internal/async/wait"
 	"github.com/solovip/solovip/status"
 )
 

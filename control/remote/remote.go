@@ -18,7 +18,7 @@ import (
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
 	"github.com/solovip/solovip/control/ports"
-	"github.com/solovip/solovip/internal/repeats"
+	"github.com/solovip/solovip/internal/log/repeats"
 )
 
 const (

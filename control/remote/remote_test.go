@@ -17,9 +17,9 @@ import (
 
 	"github.com/solovip/solovip/config"
 	"github.com/solovip/solovip/control"
-	"github.com/solovip/solovip/internal/authority"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/authority"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/port"
 	"github.com/solovip/solovip/status"
 )
 

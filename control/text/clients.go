@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/arbiter/readiness"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/status"
 )
 

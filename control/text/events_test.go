@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 	"github.com/solovip/solovip/status"
 )
 

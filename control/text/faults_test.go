@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 )
 
 // TestCommonFaults keeps the screens of the ten commonest faults. The snapshots are the output of `solovip status --json` on real daemons.

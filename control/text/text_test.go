@@ -14,7 +14,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/golden"
+	"github.com/solovip/solovip/internal/testing/golden"
 	"github.com/solovip/solovip/status"
 )
 

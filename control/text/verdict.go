@@ -7,7 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 	"github.com/solovip/solovip/status"
 )
 

@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/internal/own"
-	programs "github.com/solovip/solovip/internal/script"
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/host/own"
+	programs "github.com/solovip/solovip/internal/host/script"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Parameter is one key=value line of an agent's input.

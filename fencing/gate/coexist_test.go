@@ -13,7 +13,7 @@ import (
 	"github.com/vishvananda/netlink"
 	"github.com/vishvananda/netns"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 )
 
 // The gate next to firewall rules of others: their verdicts do not bypass it, it lets armed VIPs pass, and it

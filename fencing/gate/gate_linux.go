@@ -15,10 +15,10 @@ import (
 
 	"github.com/google/nftables"
 
-	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/core/grant"
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/internal/repeats"
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/host/boottime"
+	"github.com/solovip/solovip/internal/log/repeats"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 var (
@@ -176,7 +176,7 @@ func (g *Gate) Unguard(addrs []netip.Addr) error {
 // previous deadline, whether it was earlier or later. The kernel shuts them slightly before the deadline: by
 // the slack and up to two of its ticks, together 18 ms at 250 Hz.
 //
-// After grant.ErrLate the VIPs are shut. After any other error they keep their previous deadline. If tables or
+// After arbiter.ErrLate the VIPs are shut. After any other error they keep their previous deadline. If tables or
 // elements were missing in the kernel, Arm restores all of them.
 func (g *Gate) Arm(until time.Time, addrs []netip.Addr) error {
 	addrs, err := plain(addrs)
@@ -242,7 +242,7 @@ func (g *Gate) armUntil(until time.Time, addrs []netip.Addr) error {
 			return nil
 		}
 	}
-	return errors.Join(fmt.Errorf("cannot unblock %s in nftables: %w", list(addrs), grant.ErrLate), g.shut(addrs))
+	return errors.Join(fmt.Errorf("cannot unblock %s in nftables: %w", list(addrs), arbiter.ErrLate), g.shut(addrs))
 }
 
 // firstDeadline returns when the first of the VIPs is shut; if none is armed, an instant that does not come.
@@ -439,7 +439,7 @@ func (g *Gate) drop() {
 }
 
 // rebuild replaces the tables by ones built from the fields of g. Armed VIPs get the rest of their time, less
-// the slack. If every attempt takes longer than its slack, all VIPs are shut and the error is grant.ErrLate.
+// the slack. If every attempt takes longer than its slack, all VIPs are shut and the error is arbiter.ErrLate.
 func (g *Gate) rebuild() error {
 	for _, slack := range slacks {
 		start := boottime.Now()
@@ -453,7 +453,7 @@ func (g *Gate) rebuild() error {
 	}
 	clear(g.armed)
 	_, err := g.replace(time.Time{})
-	return errors.Join(grant.ErrLate, err)
+	return errors.Join(arbiter.ErrLate, err)
 }
 
 // replace makes one attempt for rebuild. Timeouts are counted from the given time. It

@@ -12,9 +12,9 @@ import (
 	"github.com/google/nftables"
 	"github.com/vishvananda/netlink"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/host/boottime"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 func open(tb testing.TB) *Gate {
@@ -434,7 +434,7 @@ func TestArmRefuses(t *testing.T) {
 	}
 	for _, row := range rows {
 		t.Run(row.name, func(t *testing.T) {
-			if err := g.Arm(row.until, []netip.Addr{row.addr}); err == nil || errors.Is(err, grant.ErrLate) != row.late {
+			if err := g.Arm(row.until, []netip.Addr{row.addr}); err == nil || errors.Is(err, arbiter.ErrLate) != row.late {
 				t.Errorf("Arm: %v", err)
 			}
 		})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/vishvananda/netns"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"

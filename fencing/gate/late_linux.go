@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/nftables"
 
-	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/internal/host/boottime"
 )
 
 const (
@@ -37,7 +37,7 @@ func (g *Gate) Late(ctx context.Context) (time.Duration, error) {
 	var all []time.Duration
 	for range lateAttempts {
 		late, err := g.lateOnce(ctx, s)
-		if errors.Is(err, ErrBusy) || errors.Is(err, grant.ErrLate) {
+		if errors.Is(err, ErrBusy) || errors.Is(err, arbiter.ErrLate) {
 			continue
 		}
 		if err != nil {

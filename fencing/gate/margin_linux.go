@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 )
 
 // Margins returns how long before its deadline the kernel silences each armed VIP, as read back from the kernel. Usually

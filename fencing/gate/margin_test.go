@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/nftables"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 )
 
 // TestMargins: the kernel silences each VIP shortly before its deadline, and a VIP that somebody has opened for good is

@@ -9,7 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/solovip/solovip/internal/host/boottime"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/release"
 )
@@ -45,7 +47,7 @@ func releasedHolder(tb testing.TB) holderProgram {
 
 func (p holderProgram) arm(tb testing.TB, vips ...netip.Addr) {
 	tb.Helper()
-	run := exec.Command(string(p))
+	run := exec.Command(string(p), fmt.Sprint("-until=", boottime.Now().Add(30*time.Minute).UnixNano()))
 	for _, a := range vips {
 		run.Args = append(run.Args, a.String())
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 )
 
 // This file keeps the VIPs open during a live upgrade, in which a new daemon takes them over from the previous one. The new process has to

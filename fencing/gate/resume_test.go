@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 )
 
 // leftOpen returns the gate of a previous process, which has left these VIPs on the host and armed for a minute.

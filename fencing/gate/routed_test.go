@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 )
 
 // TestRoutedAlone: neighbours find a VIP that is only used for routing, but it answers nobody until its claim

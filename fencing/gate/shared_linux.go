@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/grant"
+	"github.com/solovip/solovip/arbiter"
 )
 
 // A node with a thousand claims renews them all by one lease. If each VIP had a deadline of its own, each renewal would replace
@@ -86,7 +86,7 @@ func (g *Gate) leaveOthers(stay []netip.Addr) error {
 		if !armed {
 			return g.shut(others)
 		}
-		if err := g.armAlone(until, some); err != nil && (!errors.Is(err, grant.ErrLate) || len(g.shared.among(some)) > 0) {
+		if err := g.armAlone(until, some); err != nil && (!errors.Is(err, arbiter.ErrLate) || len(g.shared.among(some)) > 0) {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 )
 
 // VIPs that share a deadline fall silent at it, for all types of packets and not earlier, although they had a later one before.

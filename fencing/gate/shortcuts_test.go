@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/nftables"
 
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // An address gets the verdict that pair describes in all 16 states of the sets, also in those that last only for a moment.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 )
 
 // vmac returns the hardware address of the virtual router with VRID 77 (RFC 9568, section 7.3).

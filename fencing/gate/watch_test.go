@@ -14,9 +14,9 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/host/boottime"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/cable"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vmtest"
 )

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/deadfs"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/deadfs"
 )
 
 // TestMain also implements the daemon that the tests below kill: it starts one guard according to its

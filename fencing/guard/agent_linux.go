@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/solovip/solovip/internal/nearest"
-	"github.com/solovip/solovip/internal/ocf"
+	"github.com/solovip/solovip/internal/host/ocf"
+	"github.com/solovip/solovip/internal/text/nearest"
 )
 
 // This file supports OCF resource agents, the scripts with which Pacemaker controls services. An agent is treated as a service with

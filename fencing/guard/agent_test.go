@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/fencing/guard"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/ocf"
+	"github.com/solovip/solovip/internal/host/ocf"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/disk/durable"
 )
 
 // cages tracks the containers of a service by their cgroups. A "cage" is one container together with its cgroup, and an "engine" is Docker,

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
 )
 
 // This file stops and kills the containers of a service, even if their engine (Docker, Podman or nerdctl) hangs.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/solovip/solovip/internal/own"
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/host/own"
 )
 
 // This file runs the commands of a container engine (Docker, Podman or nerdctl) or of Compose, to find out which containers belong to a

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/own"
-	"github.com/solovip/solovip/internal/script"
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/host/own"
+	"github.com/solovip/solovip/internal/host/script"
 )
 
 // child is a command that we started, as the leader of its own session.

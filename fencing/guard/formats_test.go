@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/disk/format"
 )
 
 func TestRunFileOfANewerRelease(t *testing.T) {

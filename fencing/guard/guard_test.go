@@ -17,7 +17,7 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 
 	"github.com/solovip/solovip/fencing/guard"
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // limit is far longer than any step of these tests. It only ends a test that hangs.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/solovip/solovip/internal/ocf"
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/host/ocf"
 )
 
 // healthProbe returns why a service is not healthy, or nil.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // This file asks the container engines (Docker, Podman or nerdctl) which containers belong to a service. An engine may hang, so each round

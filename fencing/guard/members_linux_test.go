@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // serve is a service that notes its process ID in /run/NAME.pid. It ends after SIGTERM, but not while /run/slow is there. Its unit

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/descriptor"
+	"github.com/solovip/solovip/internal/host/descriptor"
 )
 
 // Limits for the output of commands in the log. What exceeds them is dropped and counted.

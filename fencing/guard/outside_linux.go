@@ -9,7 +9,7 @@ import (
 
 	godbus "github.com/godbus/dbus/v5"
 
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
 )
 
 // errOutside means that the service runs, but not as its unit.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/solovip/solovip/internal/script"
+	"github.com/solovip/solovip/internal/host/script"
 )
 
 // reasonLimit is how long the search for the reason of a failed start may take.

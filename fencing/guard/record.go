@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/solovip/solovip/internal/durable"
-	"github.com/solovip/solovip/internal/format"
-	"github.com/solovip/solovip/internal/ocf"
+	"github.com/solovip/solovip/internal/disk/durable"
+	"github.com/solovip/solovip/internal/disk/format"
+	"github.com/solovip/solovip/internal/host/ocf"
 )
 
 // phase is the progress of a start by commands.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/solovip/solovip/internal/ocf"
+	"github.com/solovip/solovip/internal/host/ocf"
 )
 
 // Refusal describes an OCF agent whose monitor action says that the resource cannot work on this host, for example because a program is not

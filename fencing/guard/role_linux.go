@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/solovip/solovip/internal/ocf"
-	"github.com/solovip/solovip/internal/script"
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/host/ocf"
+	"github.com/solovip/solovip/internal/host/script"
 )
 
 // This file promotes and demotes a service with roles, such as a database that is the primary on one node and a standby on the others.

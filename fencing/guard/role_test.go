@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/fencing/guard"
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // replica is a service that has its role in a file, and starts as a standby.

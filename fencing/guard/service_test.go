@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/port"
 )
 
 // sh returns a command that runs a shell script.

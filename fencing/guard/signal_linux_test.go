@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // withStray starts a service that ignores SIGTERM, and has a child in a session of its own. It returns the IDs of both.

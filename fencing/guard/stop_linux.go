@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
 )
 
 // leftoverLimit is how long processes may outlast a stop command that has succeeded, if that command is all that the guard says about the

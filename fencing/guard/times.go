@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // This file has the timeouts for starting, stopping and querying a service. Each timeout carries its name, so that an error can say which

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/solovip/solovip/internal/durable"
+	"github.com/solovip/solovip/internal/disk/durable"
 )
 
 // A guarded unit has to be killed in time even if systemd does not answer. So this file remembers the cgroups of the service's member

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
 )
 
 // This file kills a guarded unit without systemd's help.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/dbus"
 
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
 )
 
 // Units is the part of a connection to systemd that a guard uses. It is implemented by the connection of

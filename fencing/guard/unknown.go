@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
 )
 
 // This file checks the state of services that should be stopped on this node, and reports when a guard cannot tell whether its service

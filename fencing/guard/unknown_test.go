@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // A status command that cannot tell is reported, and is not taken for the end of the service.

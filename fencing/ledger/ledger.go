@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/linelog"
+	"github.com/solovip/solovip/internal/disk/linelog"
 )
 
 // fileName is the name of the newest file. Older files have a number appended.

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/linelog"
+	"github.com/solovip/solovip/internal/disk/linelog"
 )
 
 func record(n int, claim string) fencing.Record {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/format"
-	"github.com/solovip/solovip/internal/linelog"
+	"github.com/solovip/solovip/internal/disk/format"
+	"github.com/solovip/solovip/internal/disk/linelog"
 )
 
 // Damage describes a damaged line.

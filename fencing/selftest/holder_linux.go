@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/fencing/gate"
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 

@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/fencing/gate"
-	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/core/quote"
-	"github.com/solovip/solovip/internal/descriptor"
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
+	"github.com/solovip/solovip/internal/host/boottime"
+	"github.com/solovip/solovip/internal/host/descriptor"
+	"github.com/solovip/solovip/internal/text/quote"
 	"github.com/solovip/solovip/witness"
 )
 

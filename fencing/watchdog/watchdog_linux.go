@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/boottime"
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/host/boottime"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Device is an open watchdog. It is not safe for concurrent use.

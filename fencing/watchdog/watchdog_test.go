@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/fencing/watchdog"
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"

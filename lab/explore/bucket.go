@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/witness/bucket"
 )
 
 // objectStore is the bucket of a pair in mode quorum.

@@ -7,9 +7,9 @@ import (
 	"unsafe"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/daemon/settings"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/node/settings"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/permission"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
 )

@@ -4,12 +4,12 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/holding/placer"
-	"github.com/solovip/solovip/internal/executor"
-	"github.com/solovip/solovip/internal/executor/restart"
+	"github.com/solovip/solovip/daemon/executor"
+	"github.com/solovip/solovip/daemon/executor/restart"
+	"github.com/solovip/solovip/daemon/settings"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/holding"
+	"github.com/solovip/solovip/vrrp/holding/placer"
 )
 
 // connect gives the daemon the executor of the real one.

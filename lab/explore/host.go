@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/daemon/executor"
+	"github.com/solovip/solovip/daemon/executor/restart"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/bucket"
-	"github.com/solovip/solovip/internal/executor"
-	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/witness"
+	"github.com/solovip/solovip/witness/bucket"
 )
 
 // host is a load balancer: its disk, its kernel, its guarded service, and the daemon around the node under test.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/witness"
+	"github.com/solovip/solovip/witness/bucket"
 )
 
 // Messages that are no event of a node yet.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/testing/tinyetcd"
+	"github.com/solovip/solovip/lab/tinyetcd"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/witness"
 )

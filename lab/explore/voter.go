@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/executor/restart"
-	voting "github.com/solovip/solovip/internal/executor/voter"
+	"github.com/solovip/solovip/daemon/executor/restart"
+	voting "github.com/solovip/solovip/daemon/executor/voter"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/permission"
 )
 
 // voter is the mesh witness. It promises, and holds nothing.

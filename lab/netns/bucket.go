@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/solovip/solovip/internal/testing/tinystore"
 	"github.com/solovip/solovip/lab/scenario"
+	"github.com/solovip/solovip/lab/tinystore"
 )
 
 // With the system Bucket the scenario's witness runs an object store, at the port of the etcd.

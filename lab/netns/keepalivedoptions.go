@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // helpTimeout is how long `keepalived --help` may take.

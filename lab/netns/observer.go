@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/solovip/solovip/internal/boottime"
+	"github.com/solovip/solovip/internal/host/boottime"
 	"github.com/solovip/solovip/lab/scenario"
 	"github.com/solovip/solovip/lab/verify"
 )

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
+	"github.com/solovip/solovip/lab/cluster"
 	"github.com/solovip/solovip/lab/scenario"
 )
 

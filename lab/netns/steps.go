@@ -15,7 +15,7 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 	"github.com/solovip/solovip/lab/scenario"
 	"github.com/solovip/solovip/lab/verify"
 	"github.com/solovip/solovip/lab/vm"

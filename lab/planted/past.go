@@ -8,10 +8,10 @@ var past = []Bug{ //nolint:gochecknoglobals // a table
 		{"witness/lease.go", "return l.stores+l.starts > 0 &&", "return false &&"},
 	}, "TestSimRestoredWitnessForgetsAStoppingService"},
 	{"a reload ends the promise of the previous run", sim.OneHolder, []Edit{
-		{"permission/pace.go", "	k.keepQuiet()\n", ""},
+		{"node/permission/pace.go", "	k.keepQuiet()\n", ""},
 	}, "TestSimReloadShortensTheTimingAfterARestart"},
 	{"the tokens of a lost node are not skipped", sim.TokensGrow, []Edit{
-		{"permission/leave.go", "if name != taken {", "if false {"},
+		{"node/permission/leave.go", "if name != taken {", "if false {"},
 	}, "TestSimLostNodeHasUsedTokensThatNobodyKnows"},
 	{"a node asks for a handover that it cannot use", sim.KeepsHealthy, []Edit{
 		{"node/idle.go", `c.n.outOfReach(now) == "" { // else`, "true { // else"},
@@ -20,7 +20,7 @@ var past = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/fencings.go", "l.n.kept.Kept[r.Claim]; held {", "l.n.kept.Kept[r.Claim]; held && false {"},
 	}, "TestSimReplacedWithAFencingInTheLedger"},
 	{"a node at another witness is named only once", sim.Live, []Edit{
-		{"permission/trust.go", "c.lease.told = \"\" // that", "_ = c // that"},
+		{"node/permission/trust.go", "c.lease.told = \"\" // that", "_ = c // that"},
 	}, "TestSimWitnessIsReplacedTwice"},
 	{"each event may begin a round over many claims", sim.KeepsHealthy, []Edit{
 		{"node/agenda.go", "mayBegin := tick || !n.batches()", "mayBegin := true"},
@@ -47,14 +47,14 @@ var past = []Bug{ //nolint:gochecknoglobals // a table
 		{"witness/store.go", "v.Record.Epoch != l.members.Record.Epoch {", "false {"},
 	}, "witness.TestEachSignOfARestore"},
 	{"the tokens of a removed member are not stored", sim.TokensGrow, []Edit{
-		{"permission/members.go", "\tk.Remember() // a removed", "\t// a removed"},
-	}, "permission.TestTokensOfARemovedMemberAreStored"},
+		{"node/permission/members.go", "\tk.Remember() // a removed", "\t// a removed"},
+	}, "node/permission.TestTokensOfARemovedMemberAreStored"},
 	{"a restart forgets that another node is slower", sim.OneHolder, []Edit{
-		{"permission/keeper.go", "storedAnyRun: max(kept.Bind, kept.Enrolled.Outlast)", "storedAnyRun: kept.Bind"},
-	}, "permission.TestRestartWaitsForASlowerNode"},
+		{"node/permission/keeper.go", "storedAnyRun: max(kept.Bind, kept.Enrolled.Outlast)", "storedAnyRun: kept.Bind"},
+	}, "node/permission.TestRestartWaitsForASlowerNode"},
 	{"an adopted lease outlasts the new timing", sim.OneHolder, []Edit{
-		{"permission/keeper.go", "\t\tk.lease.Limit(now)\n", ""},
-	}, "permission.TestAdoptedLeaseEndsByTheNewTiming"},
+		{"node/permission/keeper.go", "\t\tk.lease.Limit(now)\n", ""},
+	}, "node/permission.TestAdoptedLeaseEndsByTheNewTiming"},
 	{"the token of an ended holding is used again", sim.TokensGrow, []Edit{
 		{"node/leaving.go", "\tc.permission.Spend(c.token)\n", ""},
 	}, "node.TestTokenOfAnEndedHoldingIsSpent"},

@@ -43,23 +43,23 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"witness/lease.go", "if _, ok := l.flight.takes[claim]; ok {", "if _, ok := l.flight.takes[claim]; ok && false {"},
 	}, "node.TestNoUpgradeWhileATakeIsInDoubt"},
 	{"no wait after the start", sim.OneHolder, []Edit{
-		{"permission/promise.go", "case now.Before(free):", "case false:"},
+		{"node/permission/promise.go", "case now.Before(free):", "case false:"},
 		{"witness/view.go", "s.At = later(l.freeAt(now, c), l.watched())", "s.At = l.freeAt(now, c)"},
-		{"permission/promise.go", "Forgotten: now.Before(p.freeAt())", "Forgotten: false"},
+		{"node/permission/promise.go", "Forgotten: now.Before(p.freeAt())", "Forgotten: false"},
 	}, "TestSimStartedTwiceWithinAPromise"},
 	{"a node record is renewed without noticing that a claim was taken", sim.OneHolder, []Edit{
 		{"witness/lease.go", "if r.Holder == \"\" || r.Holder == l.cfg.Node || r.Released {", "if true {"},
 		{"witness/view.go", "if r.Holder != l.cfg.Node || r.Incarnation != l.cfg.Incarnation || r.Token != token || r.Released {", "if r.Token > token+1_000_000 {"},
 	}, "witness.TestEviction"},
 	{"the address is added before the gate is armed", sim.GateFirst, []Edit{
-		{"internal/executor/order.go", "append(append(all, gates...), addresses...)", "append(append(all, addresses...), gates...)"},
+		{"daemon/executor/order.go", "append(append(all, gates...), addresses...)", "append(append(all, addresses...), gates...)"},
 	}, ""},
 	{"the address is added although the gate could not be armed", sim.GateFirst, []Edit{
-		{"internal/executor/resource.go", "		return c.ungated\n", "		_ = c.ungated\n"},
+		{"daemon/executor/resource.go", "		return c.ungated\n", "		_ = c.ungated\n"},
 	}, ""},
 	{"an address that cannot be removed counts as gone", sim.GuardsFirst, []Edit{
-		{"internal/executor/addresses.go", "		return err\n", "		off = c.Settings.Addresses\n"},
-	}, "internal/executor.TestOrderOfEffects"},
+		{"daemon/executor/addresses.go", "		return err\n", "		off = c.Settings.Addresses\n"},
+	}, "daemon/executor.TestOrderOfEffects"},
 	{"the claim is released before the guard has stopped", sim.GuardsFirst, []Edit{
 		{"node/leaving.go", "if !l.off || s.Held.MayRun() ||", "if !l.off ||"},
 	}, ""},
@@ -67,49 +67,49 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"witness/lease.go", "token := max(rec.Record.Token, w.floor) + 1", "token := rec.Record.Token + 1"},
 	}, ""},
 	{"a promise is given to one who goes by another list", sim.ByTheList, []Edit{
-		{"permission/vote.go", "case k.agreement.CheckSender(r.Epoch, r.Members) != membership.NotRefused:", "case false:"},
+		{"node/permission/vote.go", "case k.agreement.CheckSender(r.Epoch, r.Members) != membership.NotRefused:", "case false:"},
 	}, ""},
 	{"the witness is written to whatever the list of members is there", sim.ByTheList, []Edit{
 		{"witness/lease.go", "		s.IfMembers = &version\n", "		_ = version\n"},
 	}, ""},
 	{"a node that was removed is not refused", sim.ByTheList, []Edit{
 		{
-			"permission/vote.go", "!= membership.NotRefused:",
+			"node/permission/vote.go", "!= membership.NotRefused:",
 			"!= membership.NotRefused && k.agreement.CheckSender(r.Epoch, r.Members) != membership.OlderList:",
 		},
 	}, ""},
 	{"a promise binds for less than it says", sim.OneHolder, []Edit{
-		{"permission/promise.go", "	until := now.Add(r.Bind)\n", "	until := now.Add(min(r.Bind, time.Second))\n"},
+		{"node/permission/promise.go", "	until := now.Add(r.Bind)\n", "	until := now.Add(min(r.Bind, time.Second))\n"},
 	}, "TestSimRollingTiming"},
 	{"a promise is forgotten at the second start", sim.OneHolder, []Edit{
-		{"permission/bound.go", "if run > b.Earlier {", "if run > 0 {"},
+		{"node/permission/bound.go", "if run > b.Earlier {", "if run > 0 {"},
 	}, "TestSimStartedTwiceWithinAPromise"},
 	{"a new disk counts as one that has promised nothing", sim.OneHolder, []Edit{
-		{"permission/binding.go", "longest = max(longest, LostBind)", "longest = max(longest, 0)"},
+		{"node/permission/binding.go", "longest = max(longest, LostBind)", "longest = max(longest, 0)"},
 	}, "TestSimNewDiskBesideASlowHolder"},
 	{"a member that is removed while it is off is not told", sim.OneHolder, []Edit{
-		{"internal/core/membership/agreement.go", "a.draft.Dropped = a.droppedBy(list)", "a.draft.Dropped = nil"},
+		{"node/permission/membership/agreement.go", "a.draft.Dropped = a.droppedBy(list)", "a.draft.Dropped = nil"},
 	}, "TestSimRemovedWhileOff"},
 	{"a new member takes at once", sim.OneHolder, []Edit{
-		{"permission/members.go", "case !slices.Contains(mine.Former, k.set.Name) && !k.counts(now):", "case false:"},
+		{"node/permission/members.go", "case !slices.Contains(mine.Former, k.set.Name) && !k.counts(now):", "case false:"},
 		{"arbiter/decide.go", `wary := in.Unmet != "" && !in.Vouched;`, "wary := false;"}, // asking the link takes time, which hides the bug
 	}, "TestSimNewMemberWaitsForWhoDoesNotKnowIt"},
 	{"what was recorded in the mesh counts", sim.KeepsHealthy, []Edit{
-		{"mesh/fresh/fresh.go", "if p.Echo.Run != b.run || p.Echo.At > nowAt || nowAt-p.Echo.At > uint64(Limit.Milliseconds()) {", "if nowAt == 0 {"},
-		{"mesh/fresh/fresh.go", "said := time.UnixMilli(int64(p.Echo.At)).UTC()", "said := now"},
-	}, "mesh/fresh.TestNothingOldIsEverTaken"},
+		{"daemon/mesh/fresh/fresh.go", "if p.Echo.Run != b.run || p.Echo.At > nowAt || nowAt-p.Echo.At > uint64(Limit.Milliseconds()) {", "if nowAt == 0 {"},
+		{"daemon/mesh/fresh/fresh.go", "said := time.UnixMilli(int64(p.Echo.At)).UTC()", "said := now"},
+	}, "daemon/mesh/fresh.TestNothingOldIsEverTaken"},
 	{"the services of a former holder get the time that one's own need", sim.OneGuard, []Edit{
 		{
-			"permission/limits.go", "return witness.WaitFor(c.tokens.StopTime(), 0)",
+			"node/permission/limits.go", "return witness.WaitFor(c.tokens.StopTime(), 0)",
 			"return witness.WaitFor(c.tokens.StopTime(\"\", c.k.set.Name), 0)",
 		},
 		{
-			"internal/core/tokens/stoptime.go", "\treturn longest\n",
+			"node/permission/tokens/stoptime.go", "\treturn longest\n",
 			"\tif len(ignored) == 2 {\nreturn r.stopTimes[ignored[1]]\n}\nreturn longest\n",
 		},
 	}, "TestSimServicesOfTheFormerHolder"},
 	{"nobody waits for the services of a node that was removed", sim.OneGuard, []Edit{
-		{"permission/former.go", "return !c.k.agreement.RemovedMayHold(now, limit)", "return true"},
+		{"node/permission/former.go", "return !c.k.agreement.RemovedMayHold(now, limit)", "return true"},
 	}, "TestSimServicesOfTheFormerHolder"},
 	{"the permission is not renewed during a slow stop", sim.KeepsHealthy, []Edit{
 		{"node/grace.go", "if c.is(Leaving) && g.cut.IsZero() {", "if false {"},
@@ -119,7 +119,7 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 	}, ""},
 	{"a service whose main process has ended counts as stopped", sim.TrueWord, []Edit{
 		{
-			"internal/core/service/observe.go", "	m.state = Failed\n	m.why =",
+			"node/service/observe.go", "	m.state = Failed\n	m.why =",
 			"	if outcome == Ended {\n		m.state = Stopped\n		return outcome\n	}\n	m.state = Failed\n	m.why =",
 		},
 	}, ""},
@@ -127,8 +127,8 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"witness/things.go", "return c.Record, true", "return c.Record, false"},
 	}, "TestSimNamesDiffer"},
 	{"an address is promised twice, in claims of two names", sim.OneHolder, []Edit{
-		{"permission/things.go", "return g.to, other", "return \"\", other"},
-	}, "permission.TestOneAddressIsPromisedOnce"},
+		{"node/permission/things.go", "return g.to, other", "return \"\", other"},
+	}, "node/permission.TestOneAddressIsPromisedOnce"},
 	{"the address is added while the promotion runs", sim.ReadyFirst, []Edit{
 		{"node/preparing.go", "Held.State() != service.Prepared {", "Held.State() == service.Stopped {"},
 	}, "TestSimDatabase"},
@@ -142,31 +142,31 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"node/succession.go", "mustRead && len(names) > 0 {", "mustRead && len(names) < 0 {"},
 	}, "TestSimFormerPrimaryAtAnEmptiedWitness"},
 	{"promises cover an address that they were not asked for", sim.OneHolder, []Edit{
-		{"permission/things.go", "if by == arbiter.ByNothing || by == arbiter.ByWord {", "if by != arbiter.ByLease {"},
+		{"node/permission/things.go", "if by == arbiter.ByNothing || by == arbiter.ByWord {", "if by != arbiter.ByLease {"},
 	}, "node.TestScripts"},
 	{"a restart forgets who may use the former witness", sim.OneHolder, []Edit{
-		{"internal/core/trust/switch.go", "return slices.Contains(unmoved, p.Name)", "return false"},
+		{"node/permission/trust/switch.go", "return slices.Contains(unmoved, p.Name)", "return false"},
 	}, "TestSimFormerWitnessOutlastsARestart"},
 	{"a node that has heard nobody takes what another host answers for", sim.OneHolder, []Edit{
 		{"arbiter/decide.go", "case wary && in.Unclaimed == No:", "case wary && false:"},
 	}, "TestSimTheLinkShowsTheHolder"},
 	{"a voter promises to a holder with an old token", sim.TokensGrow, []Edit{
-		{"permission/vote.go", "case k.Voting() && c.tokens.Superseded(r.Token):", "case false:"},
+		{"node/permission/vote.go", "case k.Voting() && c.tokens.Superseded(r.Token):", "case false:"},
 	}, "TestSimPausedHostGetsNoPromises"},
 	{"a shut gate is opened without a ticket", sim.OneHolder, []Edit{
 		{"fencing/gate/gate_linux.go", "append(known, ticket...)", "known"},
 	}, "fencing/gate.TestFrozenWhileArmingAShutGate"},
 	{"the bucket gives a claim without the wait", sim.OneHolder, []Edit{
-		{"internal/bucket/pacer.go", "Wait = 3 * time.Second", "Wait = time.Second"},
+		{"witness/bucket/pacer.go", "Wait = 3 * time.Second", "Wait = time.Second"},
 	}, "TestSimBucket"},
 	{"a write to the bucket is counted from its answer", sim.OneHolder, []Edit{
-		{"permission/bucketpermit.go", "c.bucket.until = out.Sent.Add(bucket.Hold)", "c.bucket.until = now.Add(bucket.Hold)"},
+		{"node/permission/bucketpermit.go", "c.bucket.until = out.Sent.Add(bucket.Hold)", "c.bucket.until = now.Add(bucket.Hold)"},
 	}, "TestSimBucketIsSlowAndThenGone"},
 	{"a restored object continues a chain of writes", sim.OneHolder, []Edit{
-		{"internal/bucket/pacer.go", "linkLimit = 2 * Wait", "linkLimit = time.Hour"},
+		{"witness/bucket/pacer.go", "linkLimit = 2 * Wait", "linkLimit = time.Hour"},
 	}, "TestSimBucketObjectIsRestoredToABid"},
 	{"a bucket votes that only one node has seen", sim.OneHolder, []Edit{
-		{"permission/bucket.go", "case !b.paired():", "case false:"},
+		{"node/permission/bucket.go", "case !b.paired():", "case false:"},
 	}, "TestSimBucketVotesOnlyAfterBothHaveSeenIt"},
 	{"a claim rests although its permission has changed", sim.Attends, []Edit{
 		{"node/rest.go", "return c.permission.Grant(now).Until.Equal(c.verdict.Until)", "return !c.permission.Grant(now).Until.IsZero()"},

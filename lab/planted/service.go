@@ -8,7 +8,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/targets.go", "case !n.answersBeyond(t, name):", "case false:"},
 	}, "TestSimAnythingLessMovesNothing"},
 	{"a node with a dead port preempts", sim.Live, []Edit{
-		{"internal/core/damping/damping.go", "case !b.LinkShown && !holderFails:", "case false && holderFails:"},
+		{"node/damping/damping.go", "case !b.LinkShown && !holderFails:", "case false && holderFails:"},
 	}, "TestSimHolderWithADeadPortHandsOver"},
 	{"an old result counts as a proof", sim.Live, []Edit{
 		{"node/rehearsal.go", "return now.Sub(r.at) > limit", "return now.Sub(r.at) > 100*limit"},
@@ -20,67 +20,67 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/vacancy.go", "v.from = now.Add(vacantAfter)", "v.from = now.Add(time.Hour)"},
 	}, "node.TestBackupAsksWhenNobodyHolds"},
 	{"a back-off counts against a holder whose service fails", sim.Live, []Edit{
-		{"internal/core/damping/failures.go", "if others >= readiness.Serving {", "if others >= readiness.Failing {"},
+		{"node/damping/failures.go", "if others >= readiness.Serving {", "if others >= readiness.Failing {"},
 	}, "TestSimRepairedNodeDoesNotStayOut"},
 	{"a node's own late write ends its series", sim.Live, []Edit{
-		{"internal/bucket/pacer.go", "own >= 0 && o.Record.Node == p.Node", "own >= 0 && false"},
-	}, "internal/bucket.TestOwnLateWriteContinuesTheChain"},
+		{"witness/bucket/pacer.go", "own >= 0 && o.Record.Node == p.Node", "own >= 0 && false"},
+	}, "witness/bucket.TestOwnLateWriteContinuesTheChain"},
 	{"a further path carries votes for a node without its clients", sim.Live, []Edit{
-		{"mesh/detour.go", "return len(ifaces) > 0 && !slices", "return len(ifaces) > 0 || !slices"},
-	}, "mesh.TestNoVoteForANodeWithoutItsClients"},
+		{"daemon/mesh/detour.go", "return len(ifaces) > 0 && !slices", "return len(ifaces) > 0 || !slices"},
+	}, "daemon/mesh.TestNoVoteForANodeWithoutItsClients"},
 	{"only the first address of a name is tried", sim.Live, []Edit{
-		{"internal/recent/dial.go", "d.inOrder(all), port)", "all[:1], port)"},
-	}, "internal/recent.TestEachAddressIsTried"},
+		{"internal/async/recent/dial.go", "d.inOrder(all), port)", "all[:1], port)"},
+	}, "internal/async/recent.TestEachAddressIsTried"},
 	{"a dead name server takes the addresses away", sim.Live, []Edit{
-		{"internal/recent/dial.go", "} else if known == nil {", "} else {"},
-	}, "internal/recent.TestLastAddressesCount"},
+		{"internal/async/recent/dial.go", "} else if known == nil {", "} else {"},
+	}, "internal/async/recent.TestLastAddressesCount"},
 	{"a take needs free blocks", sim.Live, []Edit{
-		{"internal/durable/twin.go", "int64(size+growth))", "int64(min(size, 1)))"},
-	}, "internal/daemon/records.TestTakeNeedsNoFreeBlock"},
+		{"internal/disk/durable/twin.go", "int64(size+growth))", "int64(min(size, 1)))"},
+	}, "daemon/state/records.TestTakeNeedsNoFreeBlock"},
 	{"the watchdog bears a long stall beside a guarded service", sim.OneGuard, []Edit{
-		{"node/daemon/loop_stall.go", "if len(c.Guards)+len(c.Always) > 0 {", "if false {"},
-	}, "node/daemon.TestWatchdogsFollowTheFile"},
+		{"daemon/loop_stall.go", "if len(c.Guards)+len(c.Always) > 0 {", "if false {"},
+	}, "daemon.TestWatchdogsFollowTheFile"},
 	{"a node that has left its vote does not wait", sim.OneHolder, []Edit{
-		{"permission/keeper.go", "why := k.ownVoteBar(now); why.Code != \"\" && !held", "why := k.ownVoteBar(now); false"},
+		{"node/permission/keeper.go", "why := k.ownVoteBar(now); why.Code != \"\" && !held", "why := k.ownVoteBar(now); false"},
 	}, "TestSimReturnApartFromTheHolder"},
 	{"a new disk has left no vote", sim.OneHolder, []Edit{
-		{"permission/leave.go", "case k.diskLostVotes && k.Voting():", "case false:"},
+		{"node/permission/leave.go", "case k.diskLostVotes && k.Voting():", "case false:"},
 	}, "TestSimPartingVoteOutlivesStartsAndTheDisk"},
 	{"a notice counts for any run", sim.OneHolder, []Edit{
-		{"internal/core/stopvote/received.go", "p.notice == v.run", "p.notice != 0"},
+		{"node/permission/stopvote/received.go", "p.notice == v.run", "p.notice != 0"},
 	}, "TestSimWitnessEndsAVoteOrNamesIt"},
 	{"a witness that nobody has accepted ends a vote", sim.OneHolder, []Edit{
-		{"internal/core/stopvote/pair.go", "mayName = p.reports[p.nodes[1-place]].acceptsSelf", "mayName = true"},
+		{"node/permission/stopvote/pair.go", "mayName = p.reports[p.nodes[1-place]].acceptsSelf", "mayName = true"},
 	}, "TestSimReturnApartFromTheHolder"},
 	{"a parting vote has no end", sim.OneHolder, []Edit{
-		{"internal/core/stopvote/pair.go", "now.Add(r.Parting.Vote.For)", "now.Add(2 * r.Parting.Vote.For)"},
+		{"node/permission/stopvote/pair.go", "now.Add(r.Parting.Vote.For)", "now.Add(2 * r.Parting.Vote.For)"},
 	}, "TestSimReturnApartFromTheHolder"},
 	{"a vote is left although no node is there to get it", sim.Live, []Edit{
-		{"permission/leave.go", "return k.others[name].mayListen(now)", "return true"},
+		{"node/permission/leave.go", "return k.others[name].mayListen(now)", "return true"},
 	}, "TestSimSiteReturnsWithoutItsBackup"},
 	{"only the nodes that are heard are owed", sim.OneHolder, []Edit{
 		{
-			"permission/leave.go", "k.storeLastingVote(k.allDebts(k.debts.Owed()))",
+			"node/permission/leave.go", "k.storeLastingVote(k.allDebts(k.debts.Owed()))",
 			"k.storeLastingVote(slices.DeleteFunc(k.otherNodes(), func(d stopvote.Debt) bool { return !k.others[d.Name].mayListen(now) }))",
 		},
-	}, "permission.TestALastingVoteOwesEveryNode"},
+	}, "node/permission.TestALastingVoteOwesEveryNode"},
 	{"a stop without a vote forgets the debts of earlier runs", sim.OneHolder, []Edit{
 		{
-			"permission/leave.go", "k.leavePartingVote(now)\n",
+			"node/permission/leave.go", "k.leavePartingVote(now)\n",
 			"k.leavePartingVote(now)\nif !k.shutdown.Storing() {\nk.storeVote(StoreLeft{})\nk.shutdown.Begin(stopvote.StoringParting)\n}\n",
 		},
 		// Otherwise the daemon would exit before that write has reached the disk.
-		{"permission/leave.go", "k.ownVote.ExitBy(), k.awaitsSuccessor()", "now.Add(time.Second), false"},
+		{"node/permission/leave.go", "k.ownVote.ExitBy(), k.awaitsSuccessor()", "now.Add(time.Second), false"},
 	}, "TestSimAStopWithoutAVoteKeepsTheDebts"},
 	{"a node that was merely late sits out", sim.Live, []Edit{
-		{"node/claim.go", "if errors.Is(err, grant.ErrLate) {", "if errors.Is(nil, grant.ErrLate) {"},
-		{"internal/core/damping/failures.go", "min(backoff.Pause(f.retries), AfterTake)", "AfterTake"},
+		{"node/claim.go", "if errors.Is(err, arbiter.ErrLate) {", "if errors.Is(nil, arbiter.ErrLate) {"},
+		{"node/damping/failures.go", "min(backoff.Pause(f.retries), AfterTake)", "AfterTake"},
 	}, "TestSimLastNodeIsMerelyLate"},
 	{"priorities count only by adverts", sim.Live, []Edit{
 		{"node/evidence.go", " || s.outranksByReports()", ""},
 	}, "TestSimWhoServesInSomeRows"},
 	{"the successor is chosen by its priority alone", sim.Live, []Edit{
-		{"internal/core/readiness/rank.go", "cmp.Compare(r.class(b), r.class(a)), cmp.Compare(a.damage(), b.damage())", "0"},
+		{"arbiter/readiness/rank.go", "cmp.Compare(r.class(b), r.class(a)), cmp.Compare(a.damage(), b.damage())", "0"},
 	}, "TestSimABrokenBackupIsPassedOver"},
 	{"a single failed run skips the wait of three adverts", sim.Live, []Edit{
 		{"node/preemption.go", "!s.early(since.Add(in.preemptAfter()))", "true"},
@@ -89,16 +89,16 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/taking.go", "c.permission.Doubtful() && now.Before(", "false && now.Before("},
 	}, "TestSimAHandoverOutlastsTheNewsOfItsOwnToken"},
 	{"a holder hands over to a node whose health URL has just failed too", sim.Live, []Edit{
-		{"internal/core/readiness/rank.go", "unsure || n.Has(HealthDoubted)", "unsure || false"},
+		{"arbiter/readiness/rank.go", "unsure || n.Has(HealthDoubted)", "unsure || false"},
 	}, "TestSimAURLThatFailsEverywhereMovesNothing"},
 	{"a holder whose health URL answers again hands over", sim.Live, []Edit{
-		{"internal/core/healthcheck/monitor.go", "m.State = Recovering", "m.State = Down"},
+		{"health/healthcheck/monitor.go", "m.State = Recovering", "m.State = Down"},
 	}, "TestSimAURLThatFailsEverywhereMovesNothing"},
 	{"a backup goes on trying a VIP that is moving", sim.Live, []Edit{
 		{"node/tryvip.go", "|| !couldReach {\n\t\treturn healthcheck.Holding{}", "|| !couldReach {\nreturn healthcheck.Holding{Since: 1}"},
 		{"node/tryvip.go", "case holder == nil:\n\t\treturn time.Time{}", "case holder == nil:\nreturn s.now"},
 	}, "TestSimAMoveIsNoFailureOfTheVIP"},
 	{"a restored object is believed", sim.FreshData, []Edit{
-		{"permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},
+		{"node/permission/bucket.go", "return r.Serial != 0 && r.Serial < b.k.Runs.known.Serial", "return false"},
 	}, "TestSimFormerPrimaryAtARestoredBucket"},
 }

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/solovip/solovip/internal/nearest"
+	"github.com/solovip/solovip/internal/text/nearest"
 	"github.com/solovip/solovip/lab/verify"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/executor"
+	"github.com/solovip/solovip/daemon/executor"
+	"github.com/solovip/solovip/vrrp/holding"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/witness/bucket"
 )
 
 // With Shape.Bucket the World's Store is an object store, with the same faults: it is off, slow or read-only, loses its replies, and its

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/bucket"
 	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
+	"github.com/solovip/solovip/witness/bucket"
 )
 
 // TestSimBucket plays the random stories on pairs with a bucket.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 )
 
 // This file has the clients of the service in webserver.go. Each one asks the VIP again and again, with a short pause in between.

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/daemon/executor"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/holding/placer"
-	"github.com/solovip/solovip/internal/executor"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/permission"
+	"github.com/solovip/solovip/vrrp/holding/placer"
 )
 
-// daemon is the process around a node and its executor, like the loop of package node/daemon. It does one thing after the other, so it
+// daemon is the process around a node and its executor, like the loop of package daemon. It does one thing after the other, so it
 // can be stopped between any two of them.
 type daemon struct {
 	host   *Host

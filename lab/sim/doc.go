@@ -1,5 +1,5 @@
 // Package sim runs whole clusters in virtual time from one seed. It drives the same package node as the daemon, and the same
-// holding/placer, which puts addresses on a host. The network, the kernel, the witness, the guarded services and the faults are
+// vrrp/holding/placer, which puts addresses on a host. The network, the kernel, the witness, the guarded services and the faults are
 // only arithmetic. A failing seed plays exactly the same story again.
 //
 // The Checker needs no clients. It looks at every instant at which something changes, and determines whose kernel would answer

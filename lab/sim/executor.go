@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/holding/placer"
-	"github.com/solovip/solovip/internal/core/grant"
-	"github.com/solovip/solovip/internal/executor"
-	"github.com/solovip/solovip/internal/executor/restart"
+	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/daemon/executor"
+	"github.com/solovip/solovip/daemon/executor/restart"
+	"github.com/solovip/solovip/daemon/settings"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/holding"
+	"github.com/solovip/solovip/vrrp/holding/placer"
 )
 
 // connect gives the daemon the executor and the placer of the real one, on the simulated host.
@@ -86,7 +86,7 @@ func (g gate) Arm(until time.Time, addrs []netip.Addr) (err error) {
 	slack := g.h.world.upTo(gateSlack)
 	g.each(addrs, func(k *kernel, a *slot) {
 		if !a.arm(g.h.mono(), until.Sub(g.h.boot()), slack) {
-			err = grant.ErrLate
+			err = arbiter.ErrLate
 			return
 		}
 		k.until, a.until = until, until

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/bucket"
+	"github.com/solovip/solovip/daemon/mesh/fresh"
 	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
-	"github.com/solovip/solovip/mesh/fresh"
+	"github.com/solovip/solovip/witness/bucket"
 )
 
 // lasting is a fault that stays. It names the nodes that cannot get permission from the third voter while it does.

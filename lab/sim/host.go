@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/daemon/executor/restart"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/internal/core/damping"
-	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/damping"
 )
 
 // Host is a load balancer: its clock, disk and kernel, its guarded services, and the daemon around the node under test.

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/loss"
-	"github.com/solovip/solovip/internal/format"
-	"github.com/solovip/solovip/mesh/fresh"
+	"github.com/solovip/solovip/daemon/mesh/fresh"
+	"github.com/solovip/solovip/internal/disk/format"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/loss"
 )
 
 // party is a process that takes part in the mesh: a daemon, or the mesh witness.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/timeline"
 	"github.com/solovip/solovip/lab/sim"
 	"github.com/solovip/solovip/status"
+	"github.com/solovip/solovip/status/timeline"
 )
 
 // endsInOutage reports whether the last outage of a history has not ended.

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
-	"github.com/solovip/solovip/internal/core/timeline"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/status/timeline"
 )
 
 // History collects the entries that the nodes write.

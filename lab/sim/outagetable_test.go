@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/golden"
 	"github.com/solovip/solovip/internal/testing/compute"
+	"github.com/solovip/solovip/internal/testing/golden"
 	"github.com/solovip/solovip/internal/testing/release"
 )
 

@@ -4,14 +4,14 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/loss"
-	"github.com/solovip/solovip/internal/executor"
-	"github.com/solovip/solovip/mesh/fresh"
+	"github.com/solovip/solovip/daemon/executor"
+	"github.com/solovip/solovip/daemon/mesh/fresh"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/loss"
 )
 
 // packet is a letter on its way between two members, one of which may be a relay. A stranger on the link can record it
-// and send it again. It is handled as in package mesh: package mesh/fresh recognises old packets.
+// and send it again. It is handled as in package mesh: package daemon/mesh/fresh recognises old packets.
 type packet struct {
 	letter
 	by, at int         // sender and receiver of this packet

@@ -7,7 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/lab/sim"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/permission"
 )
 
 // Each story here is a fault that the product once had, and that about one seed in ten thousand tells. Package planted has the removal

@@ -11,7 +11,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/lab/sim"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/permission"
 )
 
 // TestSimPatchDays plays the random stories on pairs whose members are rebooted again and again.

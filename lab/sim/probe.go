@@ -5,11 +5,11 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 	"github.com/solovip/solovip/node"
 )
 
-// This file runs a daemon's health checks against the service in webserver.go. It stands for checks/probe and internal/daemon/track, and
+// This file runs a daemon's health checks against the service in webserver.go. It stands for checks/probe and daemon/probes/track, and
 // leaves the same decisions to package healthcheck as they do.
 
 // runCheck runs a check. It returns the result if the service answers at once, and otherwise passes the result to the node later.

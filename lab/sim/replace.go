@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/solovip/solovip/internal/executor/restart"
+	"github.com/solovip/solovip/daemon/executor/restart"
 )
 
 // replaced is how long a program takes to restart.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/arbiter/readiness"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/core/readiness"
 	"github.com/solovip/solovip/internal/testing/compute"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/lab/sim"

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/healthcheck"
-	"github.com/solovip/solovip/internal/core/loss"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/arbiter/readiness"
+	"github.com/solovip/solovip/health/healthcheck"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/loss"
 )
 
 // To hold a claim is not to serve it. This file has what keeps a host from serving the first claim, and the tests by which its daemon

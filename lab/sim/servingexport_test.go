@@ -3,9 +3,9 @@ package sim
 import (
 	"time"
 
-	"github.com/solovip/solovip/internal/core/diagnose"
-	"github.com/solovip/solovip/internal/core/readiness"
+	"github.com/solovip/solovip/arbiter/readiness"
 	"github.com/solovip/solovip/node"
+	"github.com/solovip/solovip/node/diagnose"
 	"github.com/solovip/solovip/status"
 )
 

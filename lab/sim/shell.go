@@ -10,7 +10,7 @@ import (
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/fencing"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/permission"
 )
 
 // probeFor is how long ARP probes take.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/diagnose"
 	"github.com/solovip/solovip/lab/sim"
+	"github.com/solovip/solovip/node/diagnose"
 )
 
 func lacksNotifyMaster(claim string) diagnose.Host {

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/daemon/executor/restart"
+	"github.com/solovip/solovip/daemon/settings"
 	"github.com/solovip/solovip/fencing"
-	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/executor/restart"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // begin cleans up what the previous daemon left, and starts a new one. Package restart decides, as it does for the real daemon.

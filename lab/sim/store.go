@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/bucket"
-	"github.com/solovip/solovip/internal/testing/tinyetcd"
+	"github.com/solovip/solovip/lab/tinyetcd"
 	"github.com/solovip/solovip/node"
 	"github.com/solovip/solovip/witness"
+	"github.com/solovip/solovip/witness/bucket"
 )
 
 // Store is an etcd as package witness sees it: versions, comparisons, one revision, and streams that report changes.

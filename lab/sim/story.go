@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/core/damping"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/damping"
+	"github.com/solovip/solovip/node/permission"
 )
 
 // Story is a random sequence of acts. Each act has some faults, and then either a calm or one fault that stays. In
@@ -236,7 +236,7 @@ func (w *World) oneFault() {
 }
 
 // anyLeft reports whether a node has left a promise for good and not taken it back. Such a node takes nothing until the
-// others have heard of its return (permission/leave.go).
+// others have heard of its return (node/permission/leave.go).
 func (w *World) anyLeft() bool {
 	return slices.ContainsFunc(w.Hosts, func(h *Host) bool { return h.disk.Left })
 }

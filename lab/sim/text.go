@@ -9,7 +9,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/node/settings"
+	"github.com/solovip/solovip/daemon/settings"
 	"github.com/solovip/solovip/witness"
 )
 

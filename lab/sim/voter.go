@@ -4,13 +4,13 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/executor/restart"
-	voting "github.com/solovip/solovip/internal/executor/voter"
+	"github.com/solovip/solovip/daemon/executor/restart"
+	voting "github.com/solovip/solovip/daemon/executor/voter"
 	"github.com/solovip/solovip/node"
-	"github.com/solovip/solovip/permission"
+	"github.com/solovip/solovip/node/permission"
 )
 
-// voter is the mesh witness, as package internal/command/witnessd runs it. It promises, votes on the list of members, and holds
+// voter is the mesh witness, as package daemon/witnessd runs it. It promises, votes on the list of members, and holds
 // nothing.
 type voter struct {
 	world  *World

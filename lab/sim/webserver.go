@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/healthcheck"
+	"github.com/solovip/solovip/health/healthcheck"
 )
 
 // This file models the service of the first claim as a proxy in front of an application with a pool of workers. Health checks and clients

@@ -17,7 +17,10 @@ import (
 )
 
 // corePackages matches the packages whose sentences are scrambled.
-var corePackages = []string{"arbiter", "health", "internal/core/*", "internal/core/*/*", "node", "permission", "status"}
+var corePackages = []string{
+	"arbiter", "arbiter/readiness", "health", "health/*", "node", "node/*", "node/permission/*", "status", "status/*", "witness/contact",
+	"internal/text/quote",
+}
 
 // TestWordingDecidesNothing builds these tests with a hash in the place of each sentence of the core, and plays the same stories with
 // both builds. Moves, verdicts and kinds of problems have to be the same, and so the exit codes that follow from them.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // TestBrokenStates checks what the members say about a broken cluster. The tests in this file go one step further. They do what the

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // expectAnswer types a command, and checks its exit code and parts of what it prints. No command may print the password hunter2.

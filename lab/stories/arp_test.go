@@ -18,9 +18,9 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 const vetoNode = `cluster edge {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // TestRouterLimitsARP: the router drops the holder's requests, while the nodes reach each other on that link. Nothing moves, and

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 const brokenConf = `

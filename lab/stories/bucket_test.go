@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/internal/testing/load"
-	"github.com/solovip/solovip/internal/testing/tinystore"
+	"github.com/solovip/solovip/lab/tinystore"
 )
 
 const bucketSecret = "wJalrXUtnFEMI"

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/lab/vm"
 	"github.com/solovip/solovip/lab/vmtest"
 )

@@ -2,5 +2,5 @@
 // their scripts. Each test follows the steps that the author of the configuration describes, with real daemons in
 // network namespaces.
 //
-// It has only tests, and they need root. A new story uses internal/testing/cluster: start at TestServiceFollowsTheVIP.
+// It has only tests, and they need root. A new story uses lab/cluster: start at TestServiceFollowsTheVIP.
 package stories

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // elsewhereConf has an address on an interface that sends no adverts.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // Clients get nothing from a VIP until its service runs, so that is what `handover` has to report.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 const checkAndGuard = `vrrp_script well {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // quickNode lets a master be silent for 1.8 s. On a busy machine it can be late by a second.

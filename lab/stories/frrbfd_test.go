@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/bfd"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/checks/bfd"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // trackFRRConf has an instance that holds its VIP only while a session is up. It needs the addresses of the neighbour and of the node.

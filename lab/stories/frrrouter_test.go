@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // frrPrograms is the directory of the daemons in Debian's package frr.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 	"github.com/solovip/solovip/vrrp"
 )
 

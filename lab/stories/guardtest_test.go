@@ -7,7 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // TestGuardTestIsAddedLive adds a test to a running guard by a reload and by a live upgrade. Neither restarts the service, and the nodes'

@@ -11,8 +11,8 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // hiddenFault is something that breaks on the backup n2 while n1 serves. A node serves if it has the VIP, and the file "serving" exists in

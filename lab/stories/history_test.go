@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/browser"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/browser"
 	"github.com/solovip/solovip/internal/testing/load"
+	"github.com/solovip/solovip/lab/cluster"
 	"github.com/solovip/solovip/status"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // idleCheck passes, and so never comes to its last command. Its weight is too small as well.

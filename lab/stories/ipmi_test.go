@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // ipmiNodeConf needs the key file, the peer, its controller's address, the password and the priority.

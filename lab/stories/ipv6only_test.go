@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/authority"
+	"github.com/solovip/solovip/internal/testing/authority"
 )
 
 // TestHostsWithoutIPv4 runs a whole cluster on IPv6: mesh, witness, adverts and address. When the holder loses its power, the

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // killSite is a cluster whose holder n1 runs under systemd, with the shipped unit. Its service ignores SIGTERM, so only a kill ends it.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 const laterConf = `vrrp_instance VI_1 {

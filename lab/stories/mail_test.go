@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/solovip/solovip/internal/postbox"
 	"github.com/solovip/solovip/internal/testing/load"
+	"github.com/solovip/solovip/internal/testing/postbox"
 )
 
 const mailConf = `

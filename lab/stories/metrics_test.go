@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/authority"
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/authority"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/internal/testing/needs"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/bfd"
+	"github.com/solovip/solovip/checks/bfd"
 	"github.com/solovip/solovip/vrrp"
 	"github.com/solovip/solovip/vrrp/rawip"
 )

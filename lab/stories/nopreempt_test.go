@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // TestNoPreemptLateAdverts has a pair with nopreempt. The preferred node crashes and returns, but its firewall blocks

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/deadfs"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/deadfs"
 	"github.com/solovip/solovip/internal/testing/load"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 func TestSilentIPv6VIPGoesBack(t *testing.T) {

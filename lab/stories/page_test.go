@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/browser"
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/browser"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/internal/testing/port"
 )
 
 var pagePicture = flag.String("picture", "", "TestPageShowsAFailover writes the README's picture to this `file`")

@@ -16,7 +16,7 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/needs"
 	"github.com/solovip/solovip/lab/vm"

@@ -3,7 +3,7 @@ package stories_test
 import (
 	"testing"
 
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // permanentAndOwn has two VIPs, and an instance whose address is the host's own.

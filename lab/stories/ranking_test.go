@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 const tracksWeb = "track_script {\nweb\n}\n"

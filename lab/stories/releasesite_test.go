@@ -16,11 +16,11 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/authority"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/internal/testing/authority"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/internal/testing/load"
 	"github.com/solovip/solovip/internal/testing/release"
+	"github.com/solovip/solovip/lab/cluster"
 	"github.com/solovip/solovip/status"
 )
 

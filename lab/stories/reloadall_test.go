@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // Each node holds a VIP. A VIP, a check and a guard are added, each by one command, and nothing moves.

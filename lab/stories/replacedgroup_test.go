@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 const guardWithRoles = `guard db {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
+	"github.com/solovip/solovip/lab/cluster"
 	"github.com/solovip/solovip/status"
 )
 

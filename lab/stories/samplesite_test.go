@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/solovip/solovip/internal/authority"
+	"github.com/solovip/solovip/internal/testing/authority"
 )
 
 // The addresses of a sample that a sampleSite runs. Its hosts end in 11, 12 and 13.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 const simpleNode = `! Configuration File for keepalived

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
+	"github.com/solovip/solovip/lab/cluster"
 	"github.com/solovip/solovip/status"
 )
 

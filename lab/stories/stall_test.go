@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // TestPlainFileBearsAStall: the worker of a plain keepalived.conf stands still for less than one advert. It is not killed.

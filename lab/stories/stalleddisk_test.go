@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/needs"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // writerOnDisk guards soleWriter, and a service that runs on every node. A reload writes to the state directory, so that no story has

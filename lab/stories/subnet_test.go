@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // TestSubnetRouteComesBack removes the route that the kernel made for a virtual address. It is restored, and goes with the address.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // tooOldProgram returns the last release, built with the version of a release that is too old. So only one release has to be compiled.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
 	"github.com/solovip/solovip/internal/testing/load"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // The holder lives by the vote of the backup. A live upgrade of the holder keeps its VIPs in both directions, including one with

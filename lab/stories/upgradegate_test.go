@@ -11,7 +11,7 @@ import (
 	"github.com/mdlayher/netlink"
 
 	"github.com/solovip/solovip/arbiter"
-	"github.com/solovip/solovip/internal/testing/cluster"
+	"github.com/solovip/solovip/lab/cluster"
 )
 
 // In a live upgrade the new program replaces the gate's tables. If it armed the VIP only in a later transaction, the kernel would drop the

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Told is what the members have told their operator during a run. It is held against what the client saw.

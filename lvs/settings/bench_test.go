@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/solovip/solovip/config"
-	"github.com/solovip/solovip/internal/own"
+	"github.com/solovip/solovip/internal/host/own"
 	"github.com/solovip/solovip/lvs"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/solovip/solovip/internal/urgent"
+	"github.com/solovip/solovip/internal/host/urgent"
 )
 
 // AH wraps adverts as keepalived does for auth_type AH: RFC 2402 with HMAC-MD5-96 (RFC 2403). keepalived 2.2.7

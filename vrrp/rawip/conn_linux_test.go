@@ -17,7 +17,7 @@ import (
 	"golang.org/x/net/ipv4"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/net/ipv6"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/urgent"
+	"github.com/solovip/solovip/internal/host/urgent"
 )
 
 // family is the part of a socket that differs between IPv4 and IPv6.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 var group6 = netip.MustParseAddr("ff02::12")

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/solovip/solovip/internal/descriptor"
+	"github.com/solovip/solovip/internal/host/descriptor"
 )
 
 // Membership is a multicast group on the interface with some index.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/descriptor"
+	"github.com/solovip/solovip/internal/host/descriptor"
 	"github.com/solovip/solovip/vrrp/vip"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
 	"github.com/solovip/solovip/vrrp/rawip"
 )
 

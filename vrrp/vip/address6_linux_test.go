@@ -13,8 +13,8 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 var vip6 = on("fd09::100/64")

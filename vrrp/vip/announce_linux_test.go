@@ -17,7 +17,7 @@ import (
 	"github.com/mdlayher/packet"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // vip100 is the address in most tests of this file.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // TestDisconnect: the server's side of a connection ends at once, also if its socket is one for IPv6. Other connections and

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // TestKernelListsOnlyOurConnections: the sockets of other addresses cost this process nothing. A list of several parts loses no

@@ -15,8 +15,8 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/descriptor"
+	"github.com/solovip/solovip/internal/host/descriptor"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // Kernel has the sockets to the kernel of one network namespace: that of the thread that called Open. Its

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/holding"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/cable"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // The kernel checks lifetimes after each change of an address, and then not for another second. So a change

@@ -11,8 +11,8 @@ import (
 
 	"github.com/mdlayher/packet"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/cable"
 	"github.com/solovip/solovip/internal/testing/load"
 )
 

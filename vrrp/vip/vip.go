@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/solovip/solovip/holding"
+	"github.com/solovip/solovip/vrrp/holding"
 )
 
 // ErrInterface marks errors that are caused by an interface which is missing, is down, or has no address of its

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // Addresses on an interface with the virtual router's own hardware address, as use_vmac creates it: hundreds

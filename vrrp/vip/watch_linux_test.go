@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/cable"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // eventStream is a running Watch.

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
-	"github.com/solovip/solovip/internal/recent"
-	"github.com/solovip/solovip/internal/source"
+	"github.com/solovip/solovip/internal/async/recent"
+	"github.com/solovip/solovip/internal/host/source"
 	"github.com/solovip/solovip/witness"
 )
 

@@ -15,9 +15,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/solovip/solovip/internal/core/contact"
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 	"github.com/solovip/solovip/witness"
+	"github.com/solovip/solovip/witness/contact"
 )
 
 // ErrRefused means that a transaction has not taken effect and will not: it was not sent, or etcd rejected it

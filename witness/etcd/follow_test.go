@@ -8,7 +8,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/port"
 	"github.com/solovip/solovip/witness"
 	"github.com/solovip/solovip/witness/server"
 )

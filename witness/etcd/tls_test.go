@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/solovip/solovip/internal/authority"
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/core/contact"
+	"github.com/solovip/solovip/internal/testing/authority"
+	"github.com/solovip/solovip/internal/testing/await"
 	"github.com/solovip/solovip/witness"
+	"github.com/solovip/solovip/witness/contact"
 	"github.com/solovip/solovip/witness/etcd"
 	"github.com/solovip/solovip/witness/server"
 )

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
 	"github.com/solovip/solovip/witness"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/disk/format"
 )
 
 // markFile shows that a witness created the data directory. A running witness holds a lock on it.

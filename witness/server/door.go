@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/solovip/solovip/internal/repeats"
-	"github.com/solovip/solovip/internal/urgent"
+	"github.com/solovip/solovip/internal/host/urgent"
+	"github.com/solovip/solovip/internal/log/repeats"
 )
 
 // A guest is a connection that has not shown a node's certificate. Strangers can open as many as they like, so

@@ -15,8 +15,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/solovip/solovip/internal/authority"
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/authority"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // issue creates a certificate for 127.0.0.1.

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/solovip/solovip/internal/wait"
+	"github.com/solovip/solovip/internal/async/wait"
 )
 
 // askAgainAfter is the pause between two attempts to begin the election.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/format"
+	"github.com/solovip/solovip/internal/disk/format"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 func TestNamesOfOtherAuthorities(t *testing.T) {

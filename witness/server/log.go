@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/solovip/solovip/internal/repeats"
+	"github.com/solovip/solovip/internal/log/repeats"
 )
 
 // zapLogger returns etcd's logger. It passes warnings and errors to slog. Fatal would end the process; here

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // With a slow disk etcd warns about each request, and a site has thousands of them in a second.

@@ -16,7 +16,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/embed"
 
-	"github.com/solovip/solovip/internal/core/quote"
+	"github.com/solovip/solovip/internal/text/quote"
 )
 
 // Config says what to serve, where, and from which directory.

@@ -18,8 +18,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/solovip/solovip/internal/await"
-	"github.com/solovip/solovip/internal/port"
+	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/internal/testing/port"
 )
 
 // patience is how long a test waits for what must happen.

@@ -10,8 +10,8 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
-	"github.com/solovip/solovip/internal/cable"
 	"github.com/solovip/solovip/internal/host/nftcheck"
+	"github.com/solovip/solovip/internal/testing/cable"
 )
 
 // steps returns a table and a chain, followed by rules with each of the expressions.

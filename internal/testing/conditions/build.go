@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/solovip/solovip/internal/tidy"
+	"github.com/solovip/solovip/internal/testing/tidy"
 )
 
 // goPackage is what `go list` says of a package.
@@ -60,7 +60,8 @@ func listPackages(ctx context.Context, args ...string) ([]goPackage, error) {
 
 // usualFolders returns where tests are looked for: in the packages themselves, the pure ones, and those that drive these without a host.
 func usualFolders(packages []goPackage) []string {
-	folders := append(tidy.Pure(), "config/...", "internal/executor/...", "lab/sim", "lvs/settings", "node/settings", "status/...")
+	folders := append(tidy.Pure(), "config/...", "daemon/executor/...", "lab/sim", "lvs/settings", "daemon/settings", "daemon/report/dump",
+		"daemon/state/history")
 	for _, p := range packages {
 		folders = append(folders, p.Dir)
 	}

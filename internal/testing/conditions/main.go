@@ -53,7 +53,7 @@ func command() error {
 	flag.Parse()
 	o.packages = flag.Args()
 	if len(o.packages) == 0 || o.sample < 0 {
-		return errors.New("name a package and a sample of 0 or more, as in: conditions -sample 20 ./permission")
+		return errors.New("name a package and a sample of 0 or more, as in: conditions -sample 20 ./node/permission")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

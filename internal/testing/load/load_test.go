@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/solovip/solovip/internal/await"
+	"github.com/solovip/solovip/internal/testing/await"
 )
 
 // taken counts the places that somebody has.
