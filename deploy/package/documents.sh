@@ -6,6 +6,6 @@ set -eu
 dir=$1
 
 mkdir -p "$dir"
-cp -r --parents README.md README.zh.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE docs changes \
+cp -r --parents README.md README.zh.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE docs \
   config/keywords.md lab/*.md lab/report.png vrrp/rfc.md \
   deploy/README.md deploy/alerts deploy/examples deploy/prometheus deploy/grafana "$dir"
