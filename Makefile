@@ -104,7 +104,7 @@ vuln: ## check the dependencies and the Go version for known vulnerabilities; VU
 
 # internal/testing/tiers/tiers.txt says which test runs in which target. With -trimpath the tests, and the programs
 # that they build, share Go's build cache with `make build`. A test that calls make must not inherit this one's flags.
-TIERS = MAKEFLAGS= GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/tiers -only '$(ONLY)' -longest $(LONGEST)
+TIERS = MAKEFLAGS= GOFLAGS="$$GOFLAGS -trimpath" $(GO) run ./internal/testing/tiers -only '$(ONLY)' -longest $(LONGEST) -times bin/times/$@.txt
 
 .PHONY: quick
 quick: ## run the unit tests of the core packages; needs neither root nor extra software

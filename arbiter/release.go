@@ -23,7 +23,7 @@ func ComesFromTooOld(r *Report) bool {
 	if _, isNumber := parseRelease(r.Version); isNumber {
 		return IsTooOld(r.Version)
 	}
-	return !r.Witness && !r.Ranks
+	return r.Version != "" && !r.Witness && !r.Ranks
 }
 
 // parseRelease returns the major and the minor number of a version.

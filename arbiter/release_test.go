@@ -11,6 +11,7 @@ func TestWhichReleaseIsTooOld(t *testing.T) {
 		{Report{Version: "0.4.0~dev"}, true},
 		{Report{Version: "0.0.1869", Witness: true}, true},
 		{Report{Version: "905f750c"}, true},
+		{Report{}, false},
 		{Report{Version: "452b2f6c", Ranks: true}, false},
 		{Report{Version: "452b2f6c", Witness: true}, false},
 		{Report{Version: OldestRelease}, false}, // a relay that is too old has dropped Ranks

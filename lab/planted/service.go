@@ -89,7 +89,7 @@ var service = []Bug{ //nolint:gochecknoglobals // a table
 		{"node/taking.go", "c.permission.Doubtful() && now.Before(", "false && now.Before("},
 	}, "TestSimAHandoverOutlastsTheNewsOfItsOwnToken"},
 	{"a holder hands over to a node whose health URL has just failed too", sim.Live, []Edit{
-		{"arbiter/readiness/rank.go", "unsure || n.Has(HealthDoubted)", "unsure || false"},
+		{"arbiter/readiness/rank.go", "unsure := n.Has(HealthDoubted)", "unsure := false"},
 	}, "TestSimAURLThatFailsEverywhereMovesNothing"},
 	{"a holder whose health URL answers again hands over", sim.Live, []Edit{
 		{"health/healthcheck/monitor.go", "m.State = Recovering", "m.State = Down"},

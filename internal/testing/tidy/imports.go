@@ -10,7 +10,7 @@ import (
 // layers has the top-level folders with Go code, the lowest first. Except in tests, a folder may import only itself and those before it.
 var layers = []string{ //nolint:gochecknoglobals // a table
 	"internal", "health", "arbiter", "vrrp", "config", "lvs", "checks", "witness", "fencing", "status", "control", "node", "daemon",
-	"lab", "cmd",
+	"lab", "cmd", "deploy",
 }
 
 // layerOf returns the position in layers of the top-level folder that contains a package, or -1.

@@ -28,12 +28,13 @@ func main() {
 	}
 }
 
-// run runs the tests of the target that args names. The error is for a run that could not begin.
+// run runs the tests of the target that args names. The error is for a run that could not begin, or whose times could not be saved.
 func run(ctx context.Context, tableText string, args []string, out io.Writer) (passed bool, err error) {
 	flags := flag.NewFlagSet("tiers", flag.ContinueOnError)
 	only := flags.String("only", "", "run only the tests whose \"PACKAGE NAME\" matches this `regexp`")
 	budget := flags.Duration("budget", 0, "repeat the computations until the run has lasted this long")
 	longest := flags.Int("longest", 10, "print the times of so many tests")
+	times := flags.String("times", "", "write the time of each test to this `file`")
 	base := flags.String("base", "", "run only the tests that have changed since this `commit`")
 	sample := flags.Int("sample", 0, "shake only so many of the tests, drawn at random")
 	var shake shaker
@@ -81,7 +82,10 @@ func run(ctx context.Context, tableText string, args []string, out io.Writer) (p
 	}
 	stop()
 	r.report.addRaces(r.workshop.races() + ".*")
-	return r.report.finish(os.Getenv("CI") == "true"), nil
+	if *times != "" {
+		err = r.report.saveTimes(*times)
+	}
+	return r.report.finish(os.Getenv("CI") == "true") && err == nil, err
 }
 
 // selectHere returns the tests of a target for the module in the working directory.

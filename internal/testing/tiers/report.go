@@ -144,13 +144,30 @@ func (r *report) addRaces(pattern string) {
 	}
 }
 
+// saveTimes writes the time of each test to a file, the longest first.
+func (r *report) saveTimes(path string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var text []byte
+	for _, t := range r.longestFirst() {
+		text = fmt.Appendf(text, "%7.1f s  %s\n", t.took.Seconds(), t.test)
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(path, text, 0o644)
+}
+
+func (r *report) longestFirst() []timing {
+	return slices.SortedFunc(slices.Values(r.times), func(a, b timing) int { return cmp.Compare(b.took, a.took) })
+}
+
 // finish prints the longest tests, the failures, what was left out, and the counts. It reports whether the run has passed.
 func (r *report) finish(skipsFail bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	slices.SortFunc(r.times, func(a, b timing) int { return cmp.Compare(b.took, a.took) })
 	fmt.Fprintln(r.out, "\nThe longest tests, with the times of their subtests added up:")
-	for _, t := range r.times[:min(r.longest, len(r.times))] {
+	for _, t := range r.longestFirst()[:min(r.longest, len(r.times))] {
 		fmt.Fprintf(r.out, "%6.0f s  %s\n", t.took.Seconds(), t.test)
 	}
 	for _, f := range r.failed {
