@@ -393,6 +393,24 @@ func TestRender(t *testing.T) {
 	}
 }
 
+func TestTheCaretFollowsTheWidthOfCharacters(t *testing.T) {
+	for name, c := range map[string]struct{ character, want string }{
+		"Latin":           {"\u00e9", " ^"},
+		"Cyrillic":        {"\u0416", " ^"},
+		"Chinese":         {"\u4e2d", "  ^^"},
+		"Hangul":          {"\ud55c", "  ^^"},
+		"fullwidth brace": {"\uff5b", "  ^^"},
+		"halfwidth kana":  {"\uff76", " ^"},
+		"smiley":          {"\U0001f600", "  ^^"},
+		"rocket":          {"\U0001f680", "  ^^"},
+	} {
+		f := Finding{Line: c.character + c.character, Pos: Pos{Col: 2}, Width: 1}
+		if got := f.caret(); got != c.want {
+			t.Errorf("%s: the caret line is %q, want %q", name, got, c.want)
+		}
+	}
+}
+
 func TestInclude(t *testing.T) {
 	files := map[string]string{
 		"etc/k/a.inc":      "fromA",

@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"golang.org/x/text/width"
 )
 
 // Severity is the severity of a finding. The zero Severity is Error.
@@ -270,20 +272,8 @@ func printable(s string) string {
 	}, s)
 }
 
-// wide reports whether a terminal uses two columns for r. It covers the scripts that are common in comments
-// (blocks of UAX #11 that are wide throughout).
+// wide reports whether a terminal uses two columns for r.
 func wide(r rune) bool {
-	switch {
-	case r >= 0x1100 && r <= 0x115f, // Hangul initials
-		r >= 0x2e80 && r <= 0xa4cf, // CJK, kana, Yi
-		r >= 0xac00 && r <= 0xd7a3, // Hangul
-		r >= 0xf900 && r <= 0xfaff, // CJK compatibility
-		r >= 0xfe30 && r <= 0xfe4f, // vertical forms
-		r >= 0xff00 && r <= 0xff60, // fullwidth forms
-		r >= 0xffe0 && r <= 0xffe6,
-		r >= 0x1f300 && r <= 0x1f64f, // pictures
-		r >= 0x20000 && r <= 0x3fffd:
-		return true
-	}
-	return false
+	kind := width.LookupRune(r).Kind()
+	return kind == width.EastAsianWide || kind == width.EastAsianFullwidth
 }
