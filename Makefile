@@ -13,6 +13,8 @@ SEEDS ?= 10000
 TESTFLAGS ?=
 ONLY ?=
 LONGEST ?= 10
+# A file in bin/times, whose tests `make test-more` leaves out.
+WITHOUT ?=
 SEARCHTIME ?= 60m
 export CGO_ENABLED ?= 0
 
@@ -120,7 +122,7 @@ test: ## run the quick tests, then test failover on real daemons; as root it ins
 
 .PHONY: test-more
 test-more: deps ## run the CI tests: all unit tests, packages, upgrades, most end-to-end tests and planted bugs; needs root and the git history
-	@$(TIERS) more $(TESTFLAGS)
+	@$(TIERS) -without '$(WITHOUT)' more $(TESTFLAGS)
 
 .PHONY: test-all
 test-all: deps lint api ## run everything that a release must pass: lint, api and all tests

@@ -27,7 +27,7 @@ func TestGuestsReachTheNextHolder(t *testing.T) {
 	sparing := func(table string, log *slog.Logger) (*Gate, error) { return Resume(table, log, nil) }
 	for seconds, open := range map[string]func(string, *slog.Logger) (*Gate, error){"20": sparing, "1": Open} {
 		t.Run(seconds, func(t *testing.T) {
-			l := newLink(t)
+			l := newUntimedLink(t)
 			if _, err := os.Stat("/proc/sys/net/bridge"); err != nil {
 				t.Skip("needs the module br_netfilter")
 			}

@@ -130,7 +130,7 @@ func TestVIPsOfSeveralInterfaces(t *testing.T) {
 // A link-local VIP is only silenced on its own interface, because another claim may have the
 // same address on another one.
 func TestLinkLocalVIPsOfSeveralInterfaces(t *testing.T) {
-	l := newLink(t)
+	l := newUntimedLink(t)
 	g := open(t)
 	elsewhere := vipLL.WithZone("vlan7")
 	both := []netip.Addr{vipLL, elsewhere}
@@ -214,7 +214,7 @@ func TestShutAndArmAgain(t *testing.T) {
 
 // A host that guards a VIP without holding it can reach the VIP on the holder.
 func TestAStandbyReachesTheHolder(t *testing.T) {
-	l := newLink(t)
+	l := newUntimedLink(t)
 	g := open(t)
 	check(t, g.Guard([]netip.Addr{clientAddr})) // the other side plays the holder
 	l.listen()
@@ -367,7 +367,7 @@ func TestCheckFindsDamage(t *testing.T) {
 	}
 	for name, cmd := range damage {
 		t.Run(name, func(t *testing.T) {
-			newLink(t)
+			newUntimedLink(t)
 			g := open(t)
 			check(t, g.Guard([]netip.Addr{vip}))
 			check(t, g.Hush([]netip.Addr{vip2}))
@@ -385,7 +385,7 @@ func TestCheckFindsDamage(t *testing.T) {
 // A daemon that died has left VIPs on the interface. They are silent while its successor
 // opens the gate, without a gap.
 func TestASuccessorKeepsVIPsShut(t *testing.T) {
-	l := newLink(t)
+	l := newUntimedLink(t)
 	g := open(t)
 	vips := []netip.Addr{vip, vip6}
 	check(t, g.Guard(vips))

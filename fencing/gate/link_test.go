@@ -56,10 +56,17 @@ var (
 	vipLL                  = netip.MustParseAddr("fe80::100%h0")
 )
 
-// newLink moves the calling goroutine to a thread of its own, permanently.
+// newLink is newUntimedLink for a test that asserts a deadline, and so has to run alone.
 func newLink(tb testing.TB) *link {
 	tb.Helper()
 	load.Take(tb, load.Exclusive)
+	return newUntimedLink(tb)
+}
+
+// newUntimedLink moves the calling goroutine to a thread of its own, permanently.
+func newUntimedLink(tb testing.TB) *link {
+	tb.Helper()
+	load.Take(tb, load.Cluster)
 	needs.Namespaces(tb)
 	runtime.LockOSThread() // never unlocked, so that the thread ends with the test
 	must := func(err error) {

@@ -14,7 +14,7 @@ import (
 
 // The sets and rules use only what Linux 4.18 has. Before you add to these lists, look up since when Linux has it.
 func TestOnlyWhatTheOldestKernelHas(t *testing.T) {
-	newLink(t)
+	newUntimedLink(t)
 	open(t)
 	routed, err := OpenRouted(RoutedConfig{Table: "routed", Counters: true}, map[string][]netip.Addr{"a": {vip}})
 	check(t, err)
@@ -63,7 +63,7 @@ func inOldestKernel(e expr.Any) bool {
 
 // The trial has all of the gate's tables, and names the part that a kernel refuses.
 func TestMissing(t *testing.T) {
-	newLink(t)
+	newUntimedLink(t)
 	check(t, Missing())
 	check(t, MissingRouted(RoutedConfig{Counters: true}))
 	for want, spoil := range map[string]func(*layout){

@@ -3,7 +3,7 @@ package gate
 import "testing"
 
 func TestRehearsalChangesNothing(t *testing.T) {
-	newLink(t)
+	newUntimedLink(t)
 	g := open(t)
 	check(t, g.Guard(vipsFrom(2)))
 	before := nft(t, "list", "ruleset")

@@ -58,10 +58,10 @@ func (p holderProgram) arm(tb testing.TB, vips ...netip.Addr) {
 
 // After an upgrade, and after the way back, the VIPs in the other release's tables are shut unless they are armed again.
 func TestTablesOfTheNewestRelease(t *testing.T) {
-	load.Heavy(t, load.Exclusive)
+	load.Heavy(t, load.Cluster)
 	released := releasedHolder(t)
 	present := buildHolder(t, "../..")
-	l := newLink(t)
+	l := newUntimedLink(t)
 	vips := []netip.Addr{vip, vip2, vip6}
 	for _, a := range vips {
 		l.hold(a)

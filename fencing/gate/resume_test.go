@@ -96,7 +96,7 @@ func TestResumeShutsVIPsWithUnusableDeadlines(t *testing.T) {
 
 // A firewall may remove the tables between the two processes. The new process installs them again, with the VIP guarded.
 func TestResumeWithoutTables(t *testing.T) {
-	newLink(t).hold(vip)
+	newUntimedLink(t).hold(vip)
 	g := resume(t, map[netip.Addr]time.Time{vip: boottime.Now().Add(time.Minute)})
 	check(t, g.Check())
 	if maySend(t, vip) {

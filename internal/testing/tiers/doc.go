@@ -17,7 +17,8 @@
 // programs that tests build and start.
 //
 // It prints a line for each job, the longest tests, what the failed tests have said, what was left out and why, and last a
-// line of counts. With -v it also prints all that the tests say. With CI=true a skipped test fails the run.
+// line of counts. -times writes the time of each test to a file, and -without leaves out the tests in such a file.
+// With -v it also prints all that the tests say. With CI=true a skipped test fails the run.
 //
 // Start reading at target.go.
 package main

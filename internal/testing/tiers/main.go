@@ -35,6 +35,7 @@ func run(ctx context.Context, tableText string, args []string, out io.Writer) (p
 	budget := flags.Duration("budget", 0, "repeat the computations until the run has lasted this long")
 	longest := flags.Int("longest", 10, "print the times of so many tests")
 	times := flags.String("times", "", "write the time of each test to this `file`")
+	without := flags.String("without", "", "leave out the tests in this `file`, which -times has written")
 	base := flags.String("base", "", "run only the tests that have changed since this `commit`")
 	sample := flags.Int("sample", 0, "shake only so many of the tests, drawn at random")
 	var shake shaker
@@ -46,6 +47,13 @@ func run(ctx context.Context, tableText string, args []string, out io.Writer) (p
 	chosen, err := selectHere(ctx, tableText, flags.Arg(0), *only)
 	if err != nil {
 		return false, err
+	}
+	if *without != "" {
+		done, err := alreadyRun(*without)
+		if err != nil {
+			return false, err
+		}
+		chosen.source.tests = slices.DeleteFunc(chosen.source.tests, func(t test) bool { return done[t] })
 	}
 	if *base != "" {
 		changed, err := changedTests(ctx, *base)
@@ -61,31 +69,37 @@ func run(ctx context.Context, tableText string, args []string, out io.Writer) (p
 	if *sample > 0 {
 		chosen.source.tests = shake.sample(chosen.source.tests, *sample)
 	}
-	shared, err := os.MkdirTemp("", "solovip-tests-")
-	if err != nil {
+	progress := &report{out: out, begin: time.Now(), longest: *longest, verbose: slices.Contains(flags.Args(), "-v")}
+	r := runner{chosen: chosen, workshop: workshop{mode: load.All, flags: flags.Args()[1:]}, report: progress}
+	if err := r.runTarget(ctx, shake, *budget); err != nil {
 		return false, err
 	}
-	defer os.RemoveAll(shared)
-	r := runner{
-		chosen:   chosen,
-		workshop: workshop{shared: shared, mode: load.All, flags: flags.Args()[1:]},
-		report:   &report{out: out, begin: time.Now(), longest: *longest, verbose: slices.Contains(flags.Args(), "-v")},
+	if *times != "" {
+		err = saveTimes(*times, r.report.longestFirst())
 	}
-	if chosen.target == targetSearch {
+	return r.report.finish(os.Getenv("CI") == "true") && err == nil, err
+}
+
+// runTarget runs the chosen tests, in a temporary directory that they share.
+func (r runner) runTarget(ctx context.Context, shake shaker, budget time.Duration) error {
+	shared, err := os.MkdirTemp("", "solovip-tests-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(shared)
+	r.workshop.shared = shared
+	if r.chosen.target == targetSearch {
 		r.workshop.mode = load.Search
 	}
 	stop := r.report.remind(30 * time.Second)
-	if chosen.target == targetShake {
+	if r.chosen.target == targetShake {
 		r.runShaken(ctx, shake)
 	} else {
-		r.runStages(ctx, *budget)
+		r.runStages(ctx, budget)
 	}
 	stop()
 	r.report.addRaces(r.workshop.races() + ".*")
-	if *times != "" {
-		err = r.report.saveTimes(*times)
-	}
-	return r.report.finish(os.Getenv("CI") == "true") && err == nil, err
+	return nil
 }
 
 // selectHere returns the tests of a target for the module in the working directory.

@@ -59,9 +59,9 @@ func (o *outcome) note(e event) {
 	}
 }
 
-// isPutOff reports whether the event's test counts in a later stage, or in another target.
-func (o *outcome) isPutOff(e event) bool {
-	_, isHeavy := o.heavy[e.function()]
+// isPutOff reports whether a test function counts in a later stage, or in another target.
+func (o *outcome) isPutOff(function string) bool {
+	_, isHeavy := o.heavy[function]
 	return isHeavy && o.job.stage == stageLight
 }
 
@@ -116,7 +116,7 @@ func readOutcome(j job, events *bufio.Reader, tell func(remark)) outcome {
 			continue
 		case e.Action == "fail":
 			fail(remark{name, strings.Join(lines, "")})
-		case o.isPutOff(e):
+		case o.isPutOff(e.function()):
 		case e.Action == "skip":
 			o.skipped = append(o.skipped, remark{name, reason(lines)})
 		default:

@@ -36,12 +36,6 @@ type report struct {
 	spoke           bool // since the last reminder
 }
 
-// timing is how long a test function has run.
-type timing struct {
-	test string
-	took time.Duration
-}
-
 // expect adds to the number of jobs.
 func (r *report) expect(jobs int) {
 	r.mu.Lock()
@@ -99,7 +93,9 @@ func (r *report) ended(o outcome) {
 	r.failed = append(r.failed, o.failed...)
 	r.skipped = append(r.skipped, o.skipped...)
 	for name, elapsed := range o.elapsed {
-		r.times = append(r.times, timing{test: o.job.String() + " " + name, took: cmp.Or(o.held[name], elapsed)})
+		if !o.isPutOff(name) {
+			r.times = append(r.times, timing{kind: o.job.kind, name: name, took: cmp.Or(o.held[name], elapsed)})
+		}
 	}
 	if r.verbose {
 		fmt.Fprint(r.out, o.said)
@@ -144,31 +140,21 @@ func (r *report) addRaces(pattern string) {
 	}
 }
 
-// saveTimes writes the time of each test to a file, the longest first.
-func (r *report) saveTimes(path string) error {
+// longestFirst returns the times of the tests that have run.
+func (r *report) longestFirst() []timing {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var text []byte
-	for _, t := range r.longestFirst() {
-		text = fmt.Appendf(text, "%7.1f s  %s\n", t.took.Seconds(), t.test)
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(path, text, 0o644)
-}
-
-func (r *report) longestFirst() []timing {
 	return slices.SortedFunc(slices.Values(r.times), func(a, b timing) int { return cmp.Compare(b.took, a.took) })
 }
 
 // finish prints the longest tests, the failures, what was left out, and the counts. It reports whether the run has passed.
 func (r *report) finish(skipsFail bool) bool {
+	times := r.longestFirst()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fmt.Fprintln(r.out, "\nThe longest tests, with the times of their subtests added up:")
-	for _, t := range r.longestFirst()[:min(r.longest, len(r.times))] {
-		fmt.Fprintf(r.out, "%6.0f s  %s\n", t.took.Seconds(), t.test)
+	for _, t := range times[:min(r.longest, len(times))] {
+		fmt.Fprintln(r.out, t)
 	}
 	for _, f := range r.failed {
 		fmt.Fprintf(r.out, "\n--- FAIL: %s\n%s", f.test, withoutMiddle(f.text))

@@ -13,6 +13,7 @@ type tag string
 
 const (
 	tagQuick  tag = "quick"
+	tagSlow   tag = "slow"
 	tagARM64  tag = "arm64"
 	tagMain   tag = "main"
 	tagLate   tag = "late"
@@ -69,7 +70,7 @@ func parsePatterns(of tag, words []string) (patterns []test, err error) {
 		for _, pkg := range words {
 			patterns = append(patterns, test{pkg: pkg, name: "*"})
 		}
-	case tagMain, tagLate, tagRace, tagRaced, tagSearch:
+	case tagSlow, tagMain, tagLate, tagRace, tagRaced, tagSearch:
 		if len(words) < 2 {
 			return nil, errors.New("write a tag, a package and its tests")
 		}
@@ -77,7 +78,7 @@ func parsePatterns(of tag, words []string) (patterns []test, err error) {
 			patterns = append(patterns, test{pkg: words[0], name: name})
 		}
 	default:
-		return nil, fmt.Errorf("%q is no tag: write quick, arm64, main, late, race, raced or search", of)
+		return nil, fmt.Errorf("%q is no tag: write quick, slow, arm64, main, late, race, raced or search", of)
 	}
 	return patterns, nil
 }

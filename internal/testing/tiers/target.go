@@ -59,11 +59,12 @@ func (s selection) of(t test, raced bool) choice {
 	if raced && s.target != targetRace {
 		return choose(s.target == targetAll && is(tagRaced), false)
 	}
+	quick := is(tagQuick) && !is(tagSlow)
 	switch s.target {
 	case targetQuick:
-		return choose(false, is(tagQuick))
+		return choose(false, quick)
 	case targetTest:
-		return choose(is(tagMain), is(tagQuick))
+		return choose(is(tagMain), quick)
 	case targetCheck:
 		return choose(is(tagMain), true)
 	case targetMore:

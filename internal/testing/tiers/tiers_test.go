@@ -13,6 +13,7 @@ import (
 func TestTargets(t *testing.T) {
 	rules, err := parseTable(`# a comment
 quick  pure*
+slow   pure TestSlow
 main   lab TestMainJob # another one
 late   lab TestVM*
 race   lab TestMainJob
@@ -22,17 +23,19 @@ search lab TestStory
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests := []test{{"pure", "TestNew"}, {"mesh", "TestNew"}, {"lab", "TestMainJob"}, {"lab", "TestVMOne"}, {"lab", "TestStory"}}
+	tests := []test{
+		{"pure", "TestNew"}, {"mesh", "TestNew"}, {"lab", "TestMainJob"}, {"lab", "TestVMOne"}, {"lab", "TestStory"}, {"pure", "TestSlow"},
+	}
 	// A sign for each test, without the race detector and with it. It runs never (-), if it is light (l), or always (A).
 	for which, want := range map[target]string{
-		targetQuick:  "l---- ----- ",
-		targetTest:   "l-A-- ----- ",
-		targetCheck:  "llAll ----- ",
-		targetMore:   "AAAlA ----- ",
-		targetAll:    "AAAAA ----A ",
-		targetRace:   "----- -lA-A ",
-		targetSearch: "----A ----- ",
-		targetShake:  "AAAAA ----- ",
+		targetQuick:  "l----- ------ ",
+		targetTest:   "l-A--- ------ ",
+		targetCheck:  "llAlll ------ ",
+		targetMore:   "AAAlAA ------ ",
+		targetAll:    "AAAAAA ----A- ",
+		targetRace:   "------ -lA-A- ",
+		targetSearch: "----A- ------ ",
+		targetShake:  "AAAAAA ------ ",
 	} {
 		chosen := selection{target: which, rules: rules, source: module{concurrent: map[string]bool{"mesh": true}}}
 		var got strings.Builder
@@ -108,7 +111,7 @@ func write(t *testing.T, name, text string) {
 func wantRun(t *testing.T, table, which string, passes bool, texts ...string) {
 	t.Helper()
 	var out strings.Builder
-	passed, err := run(t.Context(), table, []string{which}, &out)
+	passed, err := run(t.Context(), table, strings.Fields(which), &out)
 	if err != nil || passed != passes || !strings.HasSuffix(out.String(), texts[len(texts)-1]+"\n") {
 		t.Errorf("%s: passed %t, want %t: %v\n%s", which, passed, passes, err, out.String())
 	}
@@ -163,6 +166,23 @@ func TestLight(t *testing.T) { ran("light") }
 	wantRun(t, table, "search", true, "1 passed, 0 failed, 0 skipped")
 	wantRun(t, "", "check", false, "FAIL: a TestLong\nno target runs this test", "1 passed, 1 failed, 0 skipped")
 	if ran, err := os.ReadFile("ran"); string(ran) != "light build story timed long light " {
+		t.Errorf("the tests ran in the order %q: %v", ran, err)
+	}
+}
+
+func TestNoTestRunsTwice(t *testing.T) {
+	smallModule(t, withPackageLoad(t, `package a_test
+import ("os"; "testing"; "small/load")
+func ran(word string) { was, _ := os.ReadFile("../ran"); os.WriteFile("../ran", append(was, word+" "...), 0o644) }
+func TestLight(t *testing.T) { ran("light") }
+func TestBuild(t *testing.T) { load.Take(t, load.Build); ran("build") }
+func TestMainJob(t *testing.T) { load.Take(t, load.Cluster); ran("main") }
+func TestStory(t *testing.T) { load.Take(t, load.Cluster); ran("story") }
+`))
+	const table = "quick a\nmain a TestBuild TestMainJob"
+	wantRun(t, table, "-times bin/times.txt test", true, "3 passed, 0 failed, 0 skipped")
+	wantRun(t, table, "-without bin/times.txt more", true, "2 passed, 0 failed, 0 skipped")
+	if ran, err := os.ReadFile("ran"); string(ran) != "light build main build story " {
 		t.Errorf("the tests ran in the order %q: %v", ran, err)
 	}
 }
