@@ -9,6 +9,9 @@ import (
 // heard, and its reports and votes count. If it looked dead, another node could take a VIP that it holds.
 const OldestRelease = "0.8.0"
 
+// AboutRelease is the About of the problem of a member that is heard, although its release is too old.
+const AboutRelease = "release"
+
 // IsTooOld reports whether a version, such as "0.7.0" or "0.4.0~dev", belongs to a release before [OldestRelease]. A version that is no
 // release number, such as a commit, is not known to be too old.
 func IsTooOld(version string) bool {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/solovip/solovip/arbiter"
 	"github.com/solovip/solovip/health"
-	"github.com/solovip/solovip/internal/disk/format"
 	"github.com/solovip/solovip/node/wording"
 	"github.com/solovip/solovip/status"
 )
@@ -77,9 +76,7 @@ func (h *history) watchService(now time.Time, c *claim, t *tenure) {
 	}
 	switch p := h.n.peers.by[t.holder]; {
 	case t.holder == h.n.cfg.Name:
-	// Nothing can be known about the services if the holder is not a member, or runs a release that is too old to report on them. The
-	// reports of such a release have no format number. Incarnation is 0 until the first report arrives.
-	case p == nil, p.report.Incarnation != 0 && p.report.Format == format.Unnumbered: // that holder does not report on its services
+	case p == nil: // nothing can be known about the services of a holder that is not a member
 		*v = serviceRun{}
 		return
 	case !p.heard(now, h.n.keeper.Fresh()): // its last report says nothing about now

@@ -82,21 +82,19 @@ func (m Mismatch) Problem(member string) health.Problem {
 	return p
 }
 
-// aboutRelease marks the problem of a member that is heard, although its release is too old.
-const aboutRelease = "release"
-
 // tooOld returns the problem of a member that is heard, but runs a release that is not supported beside this one.
 func tooOld(r *arbiter.Report) health.Problem {
 	return health.Problem{
-		Kind: health.Version, Level: health.Degraded, Member: r.Node, About: aboutRelease, Next: arbiter.UpgradeTooOld,
-		Text: "it runs a release of solovip that is too old: this release supports only members with " + arbiter.OldestRelease + " or later",
+		Kind: health.Version, Level: health.Degraded, Member: r.Node, About: arbiter.AboutRelease, Next: arbiter.UpgradeTooOld,
+		Text: "it runs a release of solovip that is too old: this release supports only members with " +
+			arbiter.OldestRelease + " or later",
 	}
 }
 
 // excludesByRelease reports whether the problem says that a member's release keeps it from taking part. A member that is merely too old
 // still votes and takes VIPs, so it explains no outage.
 func excludesByRelease(p health.Problem) bool {
-	return p.Kind == health.Version && p.About != aboutRelease
+	return p.Kind == health.Version && p.About != arbiter.AboutRelease
 }
 
 // OtherRelease returns the first problem which says that a member's release keeps it from taking part.

@@ -23,6 +23,12 @@ func TestMeet(t *testing.T) {
 	script := health.Problem{Kind: health.Check, Level: health.Degraded, Claim: "VI_1", About: "script chk", Text: "script chk is down (-20)"}
 	marker := script // up on one node only by design
 	marker.Level = health.OK
+	failing := func(p health.Problem, findings arbiter.Findings) Heard {
+		holder := member("lb01", 60_000, p)
+		holder.Report.Claims[0].Findings = findings
+		return holder
+	}
+	down, unmarked := failing(script, "check-fails\tscript chk"), failing(marker, "bonus-missing\tscript chk")
 	silent := member("lb02", 60_000)
 	silent.Fresh = false
 	witness := Heard{Fresh: true, Report: arbiter.Report{Node: "w1", Witness: true, Disk: "full"}}
@@ -39,9 +45,12 @@ func TestMeet(t *testing.T) {
 		{"a handover just now", []Heard{member("lb01", 60_000), member("lb02", 500)}, nil},
 		{"the former holder is gone", []Heard{member("lb01", 60_000), silent}, nil},
 		{"the check is down on the spare", []Heard{member("lb01", 60_000), member("lb02", 0, script)}, []health.Kind{health.Check}},
-		{"the check is down everywhere", []Heard{member("lb01", 60_000, script), member("lb02", 0, script), {Fresh: true}}, []health.Kind{health.CheckFails, health.Check}},
+		{
+			"the check is down everywhere", []Heard{down, member("lb02", 0, script), {Fresh: true}},
+			[]health.Kind{health.CheckFails, health.Check},
+		},
 		{"the check marks one node", []Heard{member("lb01", 60_000), member("lb02", 0, marker)}, nil},
-		{"the check marks no node", []Heard{member("lb01", 60_000, marker), member("lb02", 0, marker)}, []health.Kind{health.CheckFails}},
+		{"the check marks no node", []Heard{unmarked, member("lb02", 0, marker)}, []health.Kind{health.CheckFails}},
 		{"two files differ, and both nodes say so", []Heard{member("lb01", 60_000, differs("lb02", "")), member("lb02", 0, differs("lb01", ""))}, []health.Kind{health.FilesDiffer}},
 		{"one of them knows more", []Heard{member("lb01", 60_000, differs("lb02", "")), member("lb02", 0, differs("lb01", "VI_1"))}, []health.Kind{health.FilesDiffer}},
 		{"two pairs of files differ", []Heard{member("lb01", 60_000, differs("lb02", "")), member("lb02", 0, differs("lb03", ""))}, []health.Kind{health.FilesDiffer, health.FilesDiffer}},

@@ -50,7 +50,7 @@ func (v *vips) refresh(ctx context.Context, calls *peercall.Client, r arbiter.Re
 		known = &nodeVIPs{}
 		v.byNode[r.Node] = known
 	}
-	if known.asking || known.of == layoutOf(r) {
+	if r.Witness || known.asking || known.of == layoutOf(r) {
 		return
 	}
 	known.asking = true

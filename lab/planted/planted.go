@@ -95,7 +95,10 @@ var Bugs = slices.Concat(past, service, []Bug{ //nolint:gochecknoglobals // a ta
 		{"arbiter/decide.go", `wary := in.Unmet != "" && !in.Vouched;`, "wary := false;"}, // asking the link takes time, which hides the bug
 	}, "TestSimNewMemberWaitsForWhoDoesNotKnowIt"},
 	{"what was recorded in the mesh counts", sim.KeepsHealthy, []Edit{
-		{"daemon/mesh/fresh/fresh.go", "if p.Echo.Run != b.run || p.Echo.At > nowAt || nowAt-p.Echo.At > uint64(Limit.Milliseconds()) {", "if nowAt == 0 {"},
+		{
+			"daemon/mesh/fresh/fresh.go",
+			"if p.Echo.Run != b.run || p.Echo.At > nowAt || nowAt-p.Echo.At > uint64(Limit.Milliseconds()) {", "if nowAt == 0 {",
+		},
 		{"daemon/mesh/fresh/fresh.go", "said := time.UnixMilli(int64(p.Echo.At)).UTC()", "said := now"},
 	}, "daemon/mesh/fresh.TestNothingOldIsEverTaken"},
 	{"the services of a former holder get the time that one's own need", sim.OneGuard, []Edit{

@@ -104,7 +104,8 @@ func (w *World) untilHeld(since, bound time.Duration) {
 //   - a node whose kernel or disk has refused something, and which then leaves the claim to others for a while
 func (s Shape) Bound() time.Duration {
 	slow := s.most()
-	sum := longDelay + respawn + 2*slow.Timing.Wait + node.FreeLifetime(slow.Advert, downAdverts) + slow.GuardLimit + slow.Grace + damping.AfterTake + time.Second
+	sum := longDelay + respawn + 2*slow.Timing.Wait + node.FreeLifetime(slow.Advert, downAdverts) + slow.GuardLimit + slow.Grace +
+		damping.AfterTake + time.Second
 	if s.Database {
 		sum += 10*time.Second + 2*slow.Timing.Wait // the node that last ran it goes first
 	}

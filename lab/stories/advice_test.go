@@ -72,7 +72,7 @@ func TestAdviceForALinkWithoutMulticast(t *testing.T) {
 // A pair gets a witness, and the holder loses power after the backup has joined.
 func TestAdviceForAHolderThatDiesBetweenTheJoins(t *testing.T) {
 	t.Parallel()
-	s := vetoSite(t, false)
+	s := vetoSite(t, false, true)
 	s.addClient()
 	token := tokenIn(s.must("w1", "init", "n1="+s.addr("n1"), "n2="+s.addr("n2")))
 	joined := s.must("n2", "join", "--yes", token)
@@ -90,7 +90,7 @@ func TestAdviceForAHolderThatDiesBetweenTheJoins(t *testing.T) {
 // `solovip join` is typed on both nodes of a pair, and the holder's question is answered only after the backup has joined.
 func TestTwoOpenJoinsLeaveAHolder(t *testing.T) {
 	t.Parallel()
-	s := vetoSite(t, false)
+	s := vetoSite(t, false, true)
 	s.addClient()
 	token := tokenIn(s.must("w1", "init", "n1="+s.addr("n1"), "n2="+s.addr("n2")))
 	s.shell("n1", "mkfifo /run/answer; systemd-run -q sh -c 'solovip join "+token+" <>/run/answer >/srv/said 2>&1; touch /srv/ended'")

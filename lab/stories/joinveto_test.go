@@ -18,7 +18,8 @@ ExecStart=/bin/sh -c 'date +%%s%%N >>/srv/runs'
 ExecStop=/bin/sh -c 'sleep 5; date +%%s%%N >>/srv/runs'
 `
 
-// A pair in mode veto gets a witness by init and join. The VIP is never on both nodes. Nor is the guarded service, which is slow to stop.
+// A pair in mode veto gets a witness by init and join. The VIP is never on both nodes. Nor is the guarded service: the holder
+// may join first only with may_overlap.
 func TestVetoPairGetsAWitness(t *testing.T) {
 	t.Parallel()
 	type variant struct {
@@ -26,13 +27,17 @@ func TestVetoPairGetsAWitness(t *testing.T) {
 		dropsVRRP     bool
 	}
 	for _, v := range load.Variants(
-		variant{"n1", "n2", true}, variant{"n2", "n1", true}, variant{"n1", "n2", false}, variant{"n2", "n1", false},
+		variant{"n2", "n1", true}, variant{"n1", "n2", true}, variant{"n1", "n2", false}, variant{"n2", "n1", false},
 	) {
 		t.Run(fmt.Sprintf("%s first and VRRP dropped %t", v.first, v.dropsVRRP), func(t *testing.T) {
 			t.Parallel()
-			s := vetoSite(t, v.dropsVRRP)
+			mayOverlap := v.first == "n1"
+			s := vetoSite(t, v.dropsVRRP, mayOverlap)
 			s.addClient()
 			token := tokenIn(s.must("w1", "init", "n1="+s.addr("n1"), "n2="+s.addr("n2")))
+			if !mayOverlap {
+				s.shell("n1", "solovip join --yes "+token+" 2>&1 | grep 'join n2 first'; test ! -e /etc/solovip/cluster.conf")
+			}
 			s.must(v.first, "join", "--yes", token)
 			if !s.node(v.second).holds() {
 				t.Errorf("%s does not hold between the joins", v.second)
@@ -42,7 +47,9 @@ func TestVetoPairGetsAWitness(t *testing.T) {
 				s.shell(name, "nft add table ip wall; nft delete table ip wall")
 			}
 			s.awaitReady()
-			forbidOverlap(t, s.written("n1", "/srv/runs"), s.written("n2", "/srv/runs"))
+			if !mayOverlap {
+				forbidOverlap(t, s.written("n1", "/srv/runs"), s.written("n2", "/srv/runs"))
+			}
 
 			s.shell("w1", "systemctl disable solovip-witness")
 			s.shell("n2", "systemctl disable solovip-renew.timer")
@@ -62,7 +69,7 @@ func (s *bootedSite) awaitWarning(name, text string) {
 }
 
 // vetoSite returns a pair in mode veto with a guard. n1 holds, and no unit is enabled.
-func vetoSite(t *testing.T, dropsVRRP bool) *bootedSite {
+func vetoSite(t *testing.T, dropsVRRP, mayOverlap bool) *bootedSite {
 	t.Helper()
 	s := bootSite(t, siteNet, siteVIP)
 	for name := range siteOctets {
@@ -71,6 +78,9 @@ func vetoSite(t *testing.T, dropsVRRP bool) *bootedSite {
 	key := s.shell("n1", "solovip keygen -o /srv/key >/dev/null 2>&1; cat /srv/key")
 	blocks := fmt.Sprintf("cluster main {\n node n1 %s\n node n2 %s\n key_file /etc/solovip/mesh.key\n}\n", s.addr("n1"), s.addr("n2")) +
 		"guard slow {\n protects VI_1\n systemd slow\n}\n"
+	if mayOverlap {
+		blocks = strings.Replace(blocks, "systemd slow", "systemd slow\n may_overlap", 1)
+	}
 	for i, name := range siteNodes {
 		s.put(name, "/etc/solovip/mesh.key", key+"\n")
 		s.put(name, "/etc/solovip/solovip.conf", blocks+siteInstance("VI_1", 100, 150-50*i))

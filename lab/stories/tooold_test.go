@@ -21,7 +21,8 @@ func tooOldProgram(t *testing.T) string {
 	return filepath.Join(builtBy(t, "too-old", script, source), "bin", "solovip")
 }
 
-// The holder is too old, and a firewall drops the adverts. The backup has to hear the holder through the mesh, or there would be two holders.
+// The holder is too old, and a firewall drops the adverts. The backup has to hear the holder through the mesh, or there would be
+// two holders.
 func TestTooOldMemberIsHeardAndNamed(t *testing.T) {
 	t.Parallel()
 	old := tooOldProgram(t)

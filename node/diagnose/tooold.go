@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/solovip/solovip/arbiter"
+	"github.com/solovip/solovip/health"
 	"github.com/solovip/solovip/status"
 )
 
@@ -18,6 +19,11 @@ func RefuseTooOld(s status.Snapshot) error {
 			return err
 		}
 	}
+	for _, p := range s.Problems { // these also name the nodes whose version is a commit
+		if p.Kind == health.Version && p.About == arbiter.AboutRelease {
+			return tooOldError(p.Member, "an old build of solovip")
+		}
+	}
 	return nil
 }
 
@@ -26,6 +32,10 @@ func RefuseRelease(member, version string) error {
 	if !arbiter.IsTooOld(version) {
 		return nil
 	}
-	return fmt.Errorf("nothing was changed, because %s is running solovip %s, which is too old for this release. To continue, %s",
-		member, version, arbiter.UpgradeTooOld)
+	return tooOldError(member, "solovip "+version)
+}
+
+func tooOldError(member, runs string) error {
+	return fmt.Errorf("nothing was changed, because %s is running %s, which is too old for this release. To continue, %s",
+		member, runs, arbiter.UpgradeTooOld)
 }

@@ -250,10 +250,11 @@ func TestRenewWithAForeignCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cert, err := (Client{}).Renew(t.Context(), s.service.Addr, Identity{s.authority.Certificate(), h.Cert, h.Key}); err == nil || len(cert) > 0 {
+	stranger := Identity{s.authority.Certificate(), h.Cert, h.Key}
+	if cert, err := (Client{}).Renew(t.Context(), s.service.Addr, stranger); err == nil || len(cert) > 0 {
 		t.Errorf("renewed: %q, %v", cert, err)
 	}
-	if text, err := (Client{}).MeshKey(t.Context(), s.service.Addr, Identity{s.authority.Certificate(), h.Cert, h.Key}); err == nil || len(text) > 0 {
+	if text, err := (Client{}).MeshKey(t.Context(), s.service.Addr, stranger); err == nil || len(text) > 0 {
 		t.Errorf("the mesh key: %q, %v", text, err)
 	}
 }
@@ -393,5 +394,22 @@ func TestErrorsNameTheHostThatWasAsked(t *testing.T) {
 		if !strings.Contains(got, "192.0.2.11") || strings.Contains(got, "witness") {
 			t.Error(got)
 		}
+	}
+}
+
+// A change of the mesh key must not stall while nobody may join.
+func TestMembersOfAClosedClusterGetTheMeshKey(t *testing.T) {
+	s := newStage(t)
+	h, err := Client{}.Join(t.Context(), s.invite(t, time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.before = []Cluster{{Members: s.members, MeshKey: []byte("next key"), Closed: errors.New("a member is too old")}}
+	s.members = nil
+	if _, err := (Client{}).Join(t.Context(), s.invite(t, time.Minute)); err == nil || !strings.Contains(err.Error(), "too old") {
+		t.Errorf("a join: %v", err)
+	}
+	if key, err := (Client{}).MeshKey(t.Context(), s.service.Addr, Identity{h.CA, h.Cert, h.Key}); string(key) != "next key" {
+		t.Errorf("the mesh key is %q: %v", key, err)
 	}
 }

@@ -1,6 +1,7 @@
 package enrol
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -46,6 +47,7 @@ type Cluster struct {
 	Conf    []byte   // the cluster block, and the witness block if there is one
 	MeshKey []byte   // text of the mesh key's file
 	Flaw    error    // why nobody can join; its members can still renew their certificates
+	Closed  error    // why nobody may join now, although the members can still fetch the mesh key
 	Present []string // the members that the witness hears, and the guests; nil: not known
 	// VIPs are those that the witness knows of. It does not advise making one of them a member's address.
 	VIPs []netip.Addr
@@ -184,8 +186,8 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 	if m.Witness {
 		return nil, errors.New("this host is the cluster's witness: run `solovip join` on the nodes instead")
 	}
-	if c.Flaw != nil {
-		return nil, c.Flaw
+	if err := cmp.Or(c.Flaw, c.Closed); err != nil {
+		return nil, err
 	}
 	cert, err := s.sign(a, q.Request, hostTemplate(m.Name, m.Addr, time.Now()))
 	if err != nil {
@@ -206,8 +208,7 @@ func (s *Service) join(a *Authority, r *http.Request) (any, error) {
 func notAMember(all []Cluster, from netip.Addr) error {
 	if slices.ContainsFunc(all, func(c Cluster) bool { return slices.Contains(c.VIPs, from) }) {
 		return fmt.Errorf("the request came from %v, which is a VIP, and not the address of any cluster member.\n"+
-			"Install the same release of solovip as on the witness, so that `join` tries this host's own addresses, too. "+
-			"Or move the VIP to another node, and run this again", from)
+			"Move the VIP to another node, and run this again", from)
 	}
 	return fmt.Errorf("the request came from %v, which is not the address of any cluster member.\n"+
 		"If `solovip init` was given a wrong address for this host, and another node has already joined the witness, "+

@@ -56,7 +56,7 @@ func TestWhichAttemptCounts(t *testing.T) {
 	}
 }
 
-// A client of an earlier release does not try its other addresses, so the service gets requests from VIPs.
+// A host whose only usable address is a VIP sends its request from there.
 func TestTheServiceDoesNotAdviseAVIP(t *testing.T) {
 	s := newStage(t)
 	s.before = []Cluster{{VIPs: []netip.Addr{s.members[0].Addr}}}

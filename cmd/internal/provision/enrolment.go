@@ -1,7 +1,6 @@
 package provision
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -243,7 +242,7 @@ func (h Host) enrolClusters(now control.WitnessSnapshot) ([]enrol.Cluster, error
 		if !cluster.Insecure {
 			c.MeshKey, c.Flaw = os.ReadFile(cluster.KeyFile)
 		}
-		c.Flaw = cmp.Or(c.Flaw, refuseTooOld(state))
+		c.Closed = refuseTooOld(state)
 		all = append(all, c)
 	}
 	return all, nil

@@ -89,7 +89,7 @@ func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, unjoin
 	if err := j.checkTraffic(ctx); err != nil {
 		return err
 	}
-	if err := checkHandOver(now, peers); err != nil {
+	if err := j.checkHandOver(now, peers); err != nil {
 		return err
 	}
 	if !j.opt.Confirm("solovip will restart as a member of the cluster, and leave all VIPs to " + peers + " until that node has joined " +
@@ -110,7 +110,7 @@ func (j joiner) joinFirstOfPair(ctx context.Context, now status.Snapshot, unjoin
 		j.progress("%s has joined in the meantime, so this node joins as the second node, without waiting in standby mode.", peers)
 		return j.startConfirmed(ctx, install)
 	}
-	if err := checkHandOver(now, peers); err != nil {
+	if err := j.checkHandOver(now, peers); err != nil {
 		return err
 	}
 	if err := j.switchInStandby(ctx, now, install); err != nil {
@@ -161,13 +161,25 @@ func (j joiner) switchInStandby(ctx context.Context, before status.Snapshot, ins
 	return fmt.Errorf("%w. This node has left standby mode again, and has not joined: run this again", err)
 }
 
-// checkHandOver returns an error if this node holds a claim that no peer would take.
-func checkHandOver(now status.Snapshot, peers string) error {
+// checkHandOver returns an error if this node holds a claim that it cannot safely hand over. Either no peer would take the claim, or the
+// claim has a guarded service that must not run twice. In mode veto, the peer takes over even if that service fails to stop. After the
+// join the two nodes have different mesh keys, so the peer would never learn that the service is still running here.
+func (j joiner) checkHandOver(now status.Snapshot, peers string) error {
 	for _, c := range now.Claims {
 		hasTaker := slices.ContainsFunc(c.Next, func(next status.Candidate) bool { return next.Barred == "" })
-		if c.Phase == status.Held && !hasTaker {
+		exclusive := slices.ContainsFunc(j.cfg.Guards, func(g config.Guard) bool {
+			group, _ := instanceIn(now, g.Protects)
+			protects := g.Protects == c.Name || group == c.Name
+			return protects && !g.Always && !g.MayOverlap
+		})
+		switch {
+		case c.Phase != status.Held:
+		case !hasTaker:
 			return fmt.Errorf("nothing was changed: %s is not ready to take over %s: join that node first, then run this again",
 				peers, c.Name)
+		case exclusive:
+			return fmt.Errorf("nothing was changed: the guarded services of %s are running on this node: join %s first, then run this "+
+				"again. If that node prints the same message, move all VIPs to one node with `solovip handover`", c.Name, peers)
 		}
 	}
 	return nil

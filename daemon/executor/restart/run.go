@@ -34,7 +34,7 @@ type Left struct {
 	Processes map[string]bool      `json:"processes,omitempty"` // and for tracked processes
 	Files     map[string]int       `json:"files,omitempty"`     // by path: the last number of each tracked file
 	// HandedOver lists the claims that an operator has handed to another node, so that the successor does not take them back. This field
-	// and the next two are stored in a separate file, because release 0.2.0 refuses a note with fields that it does not know.
+	// and the next two are stored in a separate file, where the last release expects them.
 	HandedOver []string `json:"-"`
 	// Sequences has the sequence number of each instance's last signed advert.
 	Sequences map[string]vrrp.Sequence `json:"-"`

@@ -131,6 +131,9 @@ func IsReply(a arbiter.Answer) bool { return a.Claim == about && a.ID > firstID 
 
 // Deliver passes an answer to the call that waits for it. It never blocks.
 func (c *Client) Deliver(a arbiter.Answer) {
+	if a.Reply == "" {
+		return // a copy that arrives by another path may still have the reply
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	select {

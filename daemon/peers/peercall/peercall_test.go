@@ -95,6 +95,7 @@ func TestWhatTheCallerLearns(t *testing.T) {
 	}{
 		{name: "a silent holder", want: ErrSilent},
 		{name: "a lost confirmation", ticket: []arbiter.Answer{done}, want: ErrUnconfirmed, atLeast: ticketLife},
+		{name: "a copy without the reply is faster", ticket: []arbiter.Answer{{Yes: true}, done}, order: []arbiter.Answer{done, done}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var client *Client

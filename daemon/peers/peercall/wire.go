@@ -11,7 +11,7 @@ import (
 // This file defines how a call and its reply are packed into the mesh's ordinary requests and answers.
 
 // about marks a request or an answer as part of a call. The mesh's requests and answers normally name a claim, and a call has this constant
-// in place of that name. No claim can have such a name, so an earlier release, which knows no calls, simply answers "no".
+// in place of that name. No claim can have such a name.
 const about = "(a call)"
 
 // maxReply is the maximum size of a reply in bytes. Even if every byte has to be escaped, the reply fits into one message of the mesh.
@@ -29,8 +29,7 @@ const (
 	methodProgress method = "reload-all"
 )
 
-// call is the content of a call. It is sent as JSON in the existing field Request.Has, because a member with an earlier release drops
-// unknown fields when it relays a request.
+// call is the content of a call. It is sent as JSON in the field Request.Has, where the last release expects it too.
 type call struct {
 	Method method `json:"method"`
 	Claim  string `json:"claim,omitempty"`

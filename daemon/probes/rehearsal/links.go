@@ -73,8 +73,7 @@ func (l links) noteLowest(on link, c claimed) {
 // identity returns the address under which all nodes report a target, so that they can compare their results.
 //
 // A link-local address such as fe80::1 exists on many links, and needs a zone. The interface's name will not do, because the name may
-// differ between the nodes. So the zone is derived from the link's lowest VIP. Release 0.4.0 used a MAC address as the zone, and the two
-// kinds of zone are never equal.
+// differ between the nodes. So the zone is derived from the link's lowest VIP.
 func (l links) identity(q question) netip.Addr {
 	if !q.target.IsLinkLocalUnicast() {
 		return q.target

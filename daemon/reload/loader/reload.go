@@ -132,7 +132,8 @@ func (l *Loader) Finish(r latest.Result[Configuration], err error, running *node
 // hindrance returns an error if the running node cannot switch to a configuration now, although it has passed Verify.
 func (l *Loader) hindrance(c Configuration, running *node.Node) error {
 	old := l.claims.Settings().Config
-	return cmp.Or(c.newUnusableHealth(old), c.newMisfitAgent(old), l.endsPause(c.Next, running))
+	early := tooEarly(l.claims.Settings().Node.Claims, c.Next.Node.Claims, node.Lagging(running))
+	return cmp.Or(c.newUnusableHealth(old), c.newMisfitAgent(old), l.endsPause(c.Next, running), early)
 }
 
 // remedyOf returns what the operator should do after a reload was refused.
@@ -141,6 +142,22 @@ func remedyOf(err error) string {
 		return refused.remedy
 	}
 	return checkFile
+}
+
+// tooEarly returns an error if the next settings give a claim a guard with roles or stay_out while some members cannot keep the record of
+// who last ran a service. The holder would release the changed claim, and no node could take it. lagging names those members.
+func tooEarly(current, next []node.ClaimConfig, lagging string) error {
+	for _, c := range next {
+		had := func(old node.ClaimConfig) bool { return old.Name == c.Name && old.Stateful == c.Stateful }
+		if lagging != "" && c.Stateful.Guard != "" && !slices.ContainsFunc(current, had) {
+			return refusalError{
+				fmt.Errorf("the guards of %s cannot use roles or stay_out while %s runs a release of solovip that is too old; "+
+					"nothing was changed", c.Name, lagging),
+				"upgrade " + lagging + "; then repeat the reload",
+			}
+		}
+	}
+	return nil
 }
 
 // endsPause returns an error if the next settings would release a claim whose guarded services are paused.

@@ -12,6 +12,7 @@ import (
 	"github.com/solovip/solovip/daemon/network/hostnet"
 	"github.com/solovip/solovip/daemon/peers/member"
 	"github.com/solovip/solovip/internal/testing/await"
+	"github.com/solovip/solovip/node"
 )
 
 // TestAReloadDuringWriting: a file without its last } starts a node, as in keepalived. But a reload refuses it, because its
@@ -42,5 +43,16 @@ func TestRefusedReloadNamesTheError(t *testing.T) {
 	d := New(background.New(t.Context(), new(await.Log).Logger(), nil), nil, member.Options{File: file}, Parts{Host: &hostnet.Host{}, Sockets: &adverts.Sockets{}})
 	if _, err := d.planReload(t.Context()); !errors.Is(err, member.ErrConfig) || !strings.Contains(err.Error(), "the first at "+file+":") {
 		t.Error(err)
+	}
+}
+
+func TestStayOutIsNotAddedBesideAMemberOfFormat2(t *testing.T) {
+	plain := []node.ClaimConfig{{Name: "VI_1"}}
+	stayOut := []node.ClaimConfig{{Name: "VI_1", Stateful: node.Stateful{Guard: "db", StayOut: true}}}
+	if err := tooEarly(plain, stayOut, "w1"); err == nil || !strings.Contains(remedyOf(err), "upgrade w1") {
+		t.Errorf("a reload that adds stay_out: %v", err)
+	}
+	if err := errors.Join(tooEarly(plain, stayOut, ""), tooEarly(stayOut, stayOut, "w1"), tooEarly(stayOut, plain, "w1")); err != nil {
+		t.Errorf("a harmless reload is refused: %v", err)
 	}
 }

@@ -19,8 +19,8 @@ import (
 // Left is the note in which a run lists what it has left in place for a live upgrade.
 type Left = restart.Left
 
-// handedOver is the content of a separate file with some fields of Left. They cannot be in the run state itself, because release 0.2.0
-// refuses a run state with unknown fields.
+// handedOver is the content of a separate file with some fields of Left. The last release writes and reads them there too, so
+// moving them would break a live upgrade and the way back.
 type handedOver struct {
 	Claims    []string                 `json:"claims"`
 	Sequences map[string]vrrp.Sequence `json:"sequences,omitempty"`

@@ -29,7 +29,8 @@ type listed struct {
 
 // readAPI returns the API of some packages of the module in dir.
 func readAPI(ctx context.Context, dir string, folders ...string) (api, error) {
-	list := exec.CommandContext(ctx, "go", append([]string{"list", "-json=ImportPath,Export,DepOnly,Module", "-export", "-deps"}, folders...)...)
+	args := append([]string{"list", "-json=ImportPath,Export,DepOnly,Module", "-export", "-deps"}, folders...)
+	list := exec.CommandContext(ctx, "go", args...)
 	list.Dir, list.Stderr = dir, os.Stderr
 	out, err := list.Output()
 	if err != nil {

@@ -26,7 +26,8 @@
 // That writes the files that the newest release lacks, and overwrites none. The last command renews the release's figures in the table
 // of outages. Remove the rows from lab/sim/testdata/outages-worse.txt before it. Set the version to the next number with
 // "~dev". Give the release a heading in CHANGELOG.md and a row in docs/reference/releases.md. Delete the record of the release before it,
-// but keep that release's stored state. Raise arbiter.OldestRelease. Commit all that together.
+// but keep that release's stored state. Raise arbiter.OldestRelease, and the release that the manual's pages on upgrading name.
+// Commit all that together.
 //
 // Start reading at All, and at Offers. No program imports the package.
 package release

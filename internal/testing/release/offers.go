@@ -52,7 +52,8 @@ func (o Offers) check(kind string) (losses []string, err error) {
 	record, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if os.Getenv("SOLOVIP_RECORD") == "" {
-			return nil, fmt.Errorf("release %s has no record of %s: internal/testing/release/doc.go says how to make it", last.Short(), kind)
+			return nil, fmt.Errorf("release %s has no record of %s: internal/testing/release/doc.go says how to make it",
+				last.Short(), kind)
 		}
 		record, err = o.write(path)
 	}

@@ -12,7 +12,7 @@ import (
 // forDevelopers has the folders whose messages only developers read. In the files of lab/scenario, "claim" is a keyword.
 //
 //nolint:gochecknoglobals // a table
-var forDevelopers = []string{"internal/testing", "internal/testing/tidy", "lab/explore", "lab/planted", "lab/scenario", "lab/sim", "lab/verify"}
+var forDevelopers = []string{"internal/testing", "lab/explore", "lab/planted", "lab/scenario", "lab/sim", "lab/verify"}
 
 var (
 	// codeWord matches a word of the source code that the manual does not use.

@@ -82,7 +82,10 @@ func TestEachCheckCanFail(t *testing.T) {
 		want                    string
 	}{
 		{"upwards", "imports point downwards", "arbiter/b.go", "package arbiter\n\nimport _ \"github.com/solovip/solovip/node\"\n", "arbiter/b.go:3: arbiter may not import node"},
-		{"upwards from a folder", "imports point downwards", "internal/host/h/h.go", "package h\n\nimport _ \"github.com/solovip/solovip/daemon/probes/track\"\n", "internal/host/h may not import daemon/probes/track"},
+		{
+			"upwards from a folder", "imports point downwards", "internal/host/h/h.go",
+			"package h\n\nimport _ \"" + Module + "/daemon/probes/track\"\n", "internal/host/h may not import daemon/probes/track",
+		},
 		{
 			"a word of the source code", "messages use the manual's terms", "arbiter/b.go",
 			"package arbiter\n\nconst a, b = \"no load balancer has --claim\", \"nobody holds the claim\"\n",
@@ -92,7 +95,7 @@ func TestEachCheckCanFail(t *testing.T) {
 		{"goroutine", "pure packages stay pure", "arbiter/b.go", "package arbiter\n\nfunc f() { go f() }\n", "may not use goroutines"},
 		{"clock", "pure packages stay pure", "node/b.go", "package node\n\nvar now = time.Now\n", "may not use time.Now"},
 		{"files", "pure packages stay pure", "node/part/b.go", "package part\n\nimport \"os\"\n", "may not use package os"},
-		{"adapter", "pure packages stay pure", "node/b.go", "package node\nimport \"" + Module + "/vrrp/vip\"\n", "not use package vrrp/vip"},
+		{"adapter", "pure packages stay pure", "node/b.go", "package node\nimport \"" + Module + "/vrrp/vip\"\n", "package vrrp/vip"},
 		{"channel", "pure packages stay pure", "arbiter/b.go", "package arbiter\n\nvar c chan int\n", "may not use channels"},
 		{"sentence", "node words nothing", "node/b.go", "package node\n\nconst why = \"it is down\"\n", "node/b.go:3: a sentence"},
 		{"dash", "Go files are ASCII", "arbiter/b.go", "package arbiter\n\n// a \u2013 b\n", "arbiter/b.go:3: U+2013"},

@@ -165,7 +165,8 @@ func shippedIsThere(t *Tree) []Finding {
 	}
 	for _, p := range shipped {
 		if !have[p] {
-			found = append(found, Finding{Path: p, Text: "is not there: restore it, or take it off the list in internal/testing/tidy/words.go"})
+			const remedy = "restore it, or take it off the list in internal/testing/tidy/words.go"
+			found = append(found, Finding{Path: p, Text: "is not there: " + remedy})
 		}
 	}
 	if samples == 0 {
