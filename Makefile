@@ -168,15 +168,14 @@ lint: packed ## run `make packed`, go vet, gofmt, and golangci-lint on new code 
 	$(GO) vet ./...
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
 	if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted" >&2; exit 1; fi
-	@git cat-file -e $(LINTED_SINCE) || { echo "lint: the history lacks $(LINTED_SINCE): run 'git fetch --unshallow'" >&2; exit 1; }
 	GOFLAGS= GOBIN=$(CURDIR)/bin $(GO) install $(GOLANGCI_LINT)
-	bin/golangci-lint run --new-from-rev=$(LINTED_SINCE)
+	tree=$$(.ci/baseline $(LINTED_SINCE)) && bin/golangci-lint run --new-from-rev=$$tree
 
 PACKED_SINCE := a833e62127124a31974ce926b1a26cf10d95e89c
 
 .PHONY: packed
 packed: ## find overly dense new code: lines over 140 columns, side effects in the init clause of an if, && mixed with ||
-	$(GO) run -trimpath ./internal/testing/packed $(PACKED_SINCE)
+	tree=$$(.ci/baseline $(PACKED_SINCE)) && $(GO) run -trimpath ./internal/testing/packed $$tree
 
 .PHONY: api
 api: ## check that the documented Go packages are compatible with the last release
