@@ -46,7 +46,8 @@ func TestMeet(t *testing.T) {
 		{"the former holder is gone", []Heard{member("lb01", 60_000), silent}, nil},
 		{"the check is down on the spare", []Heard{member("lb01", 60_000), member("lb02", 0, script)}, []health.Kind{health.Check}},
 		{
-			"the check is down everywhere", []Heard{down, member("lb02", 0, script), {Fresh: true}},
+			"the check is down everywhere",
+			[]Heard{down, member("lb02", 0, script), {Fresh: true}},
 			[]health.Kind{health.CheckFails, health.Check},
 		},
 		{"the check marks one node", []Heard{member("lb01", 60_000), member("lb02", 0, marker)}, nil},

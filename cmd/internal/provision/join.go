@@ -75,12 +75,6 @@ func (h Host) Join(ctx context.Context, opt JoinOptions) (err error) {
 		return err
 	}
 	j.runs = mode != ""
-	if j.runs {
-		now, _ := opt.Status(ctx) // a daemon that does not answer is not known to be too old
-		if err := diagnose.RefuseTooOld(now); err != nil {
-			return err
-		}
-	}
 	// standalone means that solovip is not running here in mode lease or quorum yet. Further down, moves means that solovip is running in
 	// such a mode, but in a different cluster.
 	standalone := !j.runs || mode == arbiter.ModeVRRP.String() || mode == arbiter.ModeVeto.String()
@@ -215,6 +209,7 @@ func differs(path string, text []byte) bool {
 }
 
 // runningMode returns the mode of the local daemon. It returns "" if the daemon is not running, and "unknown" if it does not answer.
+// It returns an error if the daemon, or a member that it hears, runs a release that is too old.
 func (j joiner) runningMode(ctx context.Context) (string, error) {
 	active, err := unitIsActive(ctx, unitname.Unit())
 	if err != nil {
@@ -227,7 +222,7 @@ func (j joiner) runningMode(ctx context.Context) (string, error) {
 	if err != nil {
 		s.Mode = "unknown"
 	}
-	return s.Mode, nil
+	return s.Mode, diagnose.RefuseTooOld(s)
 }
 
 // probePeers returns the names of the other nodes whose mesh port answers, and of those whose port does not.
