@@ -22,7 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the tests build the former releases
+          fetch-depth: 0 # the tests build the last release
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2 # for lab/outside.sh
         with:

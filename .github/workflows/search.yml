@@ -1,4 +1,5 @@
-# Looks for new faults each night, and for known vulnerabilities in the dependencies. A fault that it finds becomes a named test.
+# Each night, runs the tests that CI leaves out, and looks for new faults and for known vulnerabilities in the dependencies.
+# A new fault becomes a named test.
 name: search
 
 on:
@@ -14,6 +15,11 @@ jobs:
     uses: ./.github/workflows/debian.yml
     with:
       command: make search SEARCHTIME=120m
+
+  test-all:
+    uses: ./.github/workflows/debian.yml
+    with:
+      command: make test-all
 
   vulnerabilities:
     uses: ./.github/workflows/debian.yml

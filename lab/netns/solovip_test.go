@@ -17,7 +17,7 @@ var mainRuns = []string{"lease/vrrp-blocked", "lease/power-off", "lease/freeze",
 // commonRuns are the other common faults, and the other modes.
 var commonRuns = []string{
 	"lease/master-isolated", "lease/peers-cut", "lease/handover", "lease/orderly-stop", "lease/worker-killed", "lease/restart",
-	"quorum/power-off", "quorum/master-isolated", "veto/vrrp-blocked", "vrrp/failover",
+	"quorum/power-off", "quorum/master-isolated", "veto/vrrp-blocked", "vrrp/failover", "lease/rolling-upgrade",
 }
 
 // racedRuns are those of mainRuns and commonRuns that `make race` plays, one after the other.
