@@ -37,5 +37,6 @@ func parseRelease(version string) (numbers []int, ok bool) {
 }
 
 // UpgradeTooOld says how to upgrade a cluster that has a member of a release before [OldestRelease].
-const UpgradeTooOld = "upgrade all members to release " + OldestRelease + " first; or stop solovip on all members, install the new " +
-	"release on them, and start them again: see releases.md"
+const UpgradeTooOld = "install release " + OldestRelease + " on all members first, even where a later one is already installed. " +
+	"If the VIPs may go down, you can instead stop solovip on all members, upgrade them, and start them again. " +
+	"See /usr/share/doc/solovip/docs/reference/releases.md"

@@ -36,6 +36,6 @@ func RefuseRelease(member, version string) error {
 }
 
 func tooOldError(member, runs string) error {
-	return fmt.Errorf("nothing was changed, because %s is running %s, which is too old for this release. To continue, %s",
+	return fmt.Errorf("nothing was changed, because %s is running %s, which is too old for the new release. To continue, %s",
 		member, runs, arbiter.UpgradeTooOld)
 }
