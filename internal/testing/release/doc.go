@@ -29,5 +29,5 @@
 // but keep that release's stored state. Raise arbiter.OldestRelease, and the release that the manual's pages on upgrading name.
 // Commit all that together.
 //
-// Start reading at All, and at Offers. No program imports the package.
+// Start reading at All, and at Offers. Only tests and `make api` import the package.
 package release
